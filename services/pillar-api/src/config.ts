@@ -29,7 +29,7 @@ import { exchangeSettings } from './subscriptions/settings.ts';
 /** @returns the comma-separated list that Fastify expects */
 const proxies: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
 
-/** All settings of pillar-api. docs/reference/settings.md is generated from them. */
+/** The settings of pillar-api, from which docs/reference/settings.md is generated. */
 export const settings = {
   httpHost: setting('HTTP_HOST', plainText, {
     default: '127.0.0.1',

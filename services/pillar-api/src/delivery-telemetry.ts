@@ -2,7 +2,6 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 
 export type DeliveryTelemetry = ReturnType<typeof createDeliveryTelemetry>;
 
-/** Log lines and metrics for the exchange and its subscribers. */
 export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
   const faults = metrics.counter(
     'api_delivery_faults_total',

@@ -60,7 +60,6 @@ export type JobParts = {
   denials: DenialLimit;
   examine: Examine;
   events: Events;
-  /** Wakes the `deliverEvents` job. */
   wakeDelivery(): void;
   /** Resolves to true when there is nothing left to do. */
   registerNewAdmin(): Promise<boolean>;

@@ -33,7 +33,7 @@ test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
   ];
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
 
-  // Each kill comes later than the last, until one comes after the switch.
+  // Wait longer before each kill, until the apply manages to commit.
   for (let delayMs = 200, isApplied = false; !isApplied; delayMs *= 1.25) {
     const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
     const applying = admin.stream('POST', '/estate-files/apply', { body, headers }).catch(() => undefined);

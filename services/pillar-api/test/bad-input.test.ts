@@ -222,7 +222,8 @@ describe('bad input is rejected entirely, with a reason', () => {
   }
 
   /**
-   * Triggers one more denial. The count may reset after this file has run for a minute, so it can take up to 60 more.
+   * Sends a request that should exceed the denial limit. The count may reset after this file has run for a minute, in
+   * which case up to 60 more requests are needed.
    */
   async function beyondLimit(status: number, send: () => Promise<ApiAnswer>): Promise<ApiAnswer> {
     let answer = await send();
@@ -240,7 +241,7 @@ describe('bad input is rejected entirely, with a reason', () => {
   }
 
   /**
-   * Adds one collection too many below c1 > c2 > c3 and 29 more levels. The tree is built before the tick is checked.
+   * Adds a collection below the deepest allowed level. The tree is built in advance, before the test reads the tick.
    */
   async function growTree(): Promise<ApiAnswer> {
     return raw('POST', '/collections', `{"id":"d33","name":"d","parent_id":"d${LIMITS.collectionDepth}"}`);

@@ -89,7 +89,10 @@ function isBroken(value: unknown): boolean {
 
 export const keyOf = ({ master, id }: Minion) => `${master}/${id}`;
 
-/** The merges of each minion that exists after a change. A moved minion counts as a new one. */
+/**
+ * Returns each minion's merged pillar before and after a change. A moved minion counts as new, and deleted minions are
+ * omitted.
+ */
 function mergeAll(before: State, after: State) {
   return after.minions.map((minion) => {
     const key = keyOf(minion);
@@ -103,7 +106,7 @@ export function newlyFailing(before: State, after: State): string[] {
   return mergeAll(before, after).flatMap(({ key, had, has }) => (isBroken(has) && !isBroken(had) ? key : []));
 }
 
-/** By minion, each path whose value changes, with its new value. Minions whose merge fails on either side are left out. */
+/** Returns each minion's changed paths and their new values, skipping minions whose merge fails before or after. */
 export function differenceOf(
   before: State,
   after: State,

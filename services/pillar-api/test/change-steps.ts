@@ -68,8 +68,8 @@ const KINDS = [
 ] as const;
 
 /**
- * `pick` chooses among the values, versions or places that the kind offers. `deleteOwner` is a deletion that only the
- * store refuses, because the minion has its own pillar.
+ * One random change. `pick` selects the value, version or location to use. The kind `deleteOwner` deletes a minion that
+ * has its own pillar, which only the store rejects.
  */
 type Step = {
   role: Role;
@@ -107,7 +107,7 @@ const BANNERS = [
   ...[step('admin', 'rename', 'issue'), step('editor', 'restoreScope', 'issue', 1)],
 ];
 
-/** Every run also sends each kind of change through a proposal, and tries changes that could run hooks needlessly. */
+/** Steps that every run includes: each kind of change as a proposal, and changes that must not run hooks. */
 const DOORS = [
   ...KINDS.map((kind): Step => ({ ...step('admin', kind, 'app_motd', 2), way: 'proposal' })),
   step('ofMinions', 'renameMinion', 'main'),
@@ -193,7 +193,7 @@ function changedIn(before: State, after: State): string[] {
   return [...versionsOf(before).symmetricDifference(versionsOf(after))].map((one) => one.replace(/ .*/u, ''));
 }
 
-/** The estate's events between two clocks, as their clock and subject. The events of proposals are left out. */
+/** Returns the clock and subject of each estate event between two clocks, except proposal events. */
 function readEvents({ bus }: ApiWorld, first: number, end: number): Promise<Set<string>> {
   return waitFor('the last event', async () => {
     const events = (await readStream(bus, EVENTS_STREAM))
@@ -254,7 +254,7 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
     return state;
   }
 
-  /** A restore preview reports the current clock and ETag. With an unknown pid, it has nothing to refuse. */
+  /** A restore preview, used to read the current clock and ETag. The unknown pid means that it can never be refused. */
   const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true, pids: [randomUUID()] };
   const readClock = async () => Number((await ask('POST', '/scopes/restore', anyRestore)).clock);
   let clock = await readClock();

@@ -58,7 +58,10 @@ describe('pillar-api with mutated input', () => {
       plain(await sendPlain(world.admin, 'POST', '/masters/m1/enrolments', { expires_in_s: 600 })).token,
     );
 
-  /** Tries both headers. Characters that are not valid in a header are sent as raw bytes. */
+  /**
+   * Asserts that mutated tokens are rejected in both headers. Characters that are not valid in a header are sent as raw
+   * bytes.
+   */
   async function refuses(genuine: readonly string[], route: string) {
     const name = fc.constantFrom('authorization', 'x-colonnade-token');
     const property = fc.asyncProperty(mutantsOf(genuine), name, async (mutant, header) => {

@@ -522,7 +522,7 @@ describe('the history of a pillar', () => {
       const made = await Promise.all([1, 2, 3, 4].map((i) => create(`n-${i}`, i, on('s5'))));
       const at = Math.max(...made.map(clockOf));
       const before = await valuesOf('s5');
-      // Each gets the name of the next one.
+      // Shift the names, so that each pillar takes the next one's name.
       for (const [i, one] of [...made.entries()].reverse())
         assert.equal(
           (await act(pidOf(one), 'rename', { name: `n-${i + 2}` }, etagOfAnswer(one))).status,

@@ -38,7 +38,6 @@ const versions = async (key = 'identity') =>
   (plain(await world.admin.call('GET', '/keys')).items as Version[]).filter(({ name }) => name === key);
 const states = async () => (await versions()).map(({ kid, state, opens }) => [kid, state, opens]);
 
-/** Creates a task and returns its identity token. */
 async function newIdentity(): Promise<string> {
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
   const made = plain(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
@@ -98,7 +97,7 @@ test("barring a version rejects the tokens it signed, and leaves the store's enc
   assertProblem(await post('/keys/identity/min-version', { version: 9 }), 404, 'not_found');
   const good = await newIdentity();
   await rotated('identity');
-  // Makes pillar-api read the keys now, so that it still trusts the barred one below.
+  // Make pillar-api read the keys now, so that it still trusts the key that is barred below.
   assert.equal((await ask(good)).status, 200);
   assert.equal((await post('/keys/identity/min-version', { version: 3 })).status, 200);
   {

@@ -9,7 +9,7 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 const PILLARS = generatedCases(100_000);
 const CHUNK_LINES = 500;
-/** Makes the body about 30 MB, or three times that if it were held in memory as objects. */
+/** Padding that makes the body about 30 MB. As objects in memory, it would take three times as much. */
 const TEXT = 'x'.repeat(200);
 /** The limit on peak resident memory. The process alone takes a little over 100 MiB. */
 const MAX_RSS_MIB = 450;
@@ -93,7 +93,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
     }
     assert.equal(counted(world).staged, 0);
 
-    // Kill it once everything is staged, which may be before, during or after the switch.
+    // Kill it once everything is staged, which may be before, during or after the commit.
     const second = post(world, lines());
     second.catch(() => undefined);
     const isStaged = () => {
@@ -127,7 +127,9 @@ describe(`an import of ${PILLARS} pillars`, () => {
 
 const FILED = generatedCases(20_000);
 const commitOf = (round: number) => String(round).repeat(40);
-/** Each round deletes one half of the last round's pillars, changes the other half, and creates as many. */
+/**
+ * Each round deletes half of the previous round's pillars, changes the other half, and creates as many as it deleted.
+ */
 const firstOf = (round: number) => (round * FILED) / 2;
 
 /** Applies the commit of a round to the environment `dev`. */
@@ -172,7 +174,8 @@ test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`
   };
   await finish(0);
 
-  // Kill it after the first changes are staged, then after all are, which may be before, during or after the switch.
+  // Kill it once after the first changes are staged, and again after all are staged, which may be before, during or
+  // after the commit.
   for (const [round, staged] of [
     [1, 2],
     [2, 1.5 * FILED],

@@ -142,7 +142,7 @@ test('values of every kind are counted under their key, and a rewrap changes not
   assert.equal(await reveal(twice.pid), 'before');
   const events = async () =>
     (await readStream(world.bus, EVENTS_STREAM)).filter(({ subject }) => subject.includes('.pillar.'));
-  // Events follow the order of the writes, so any rewrap events would arrive before this one's.
+  // Events arrive in the order of the writes, so any rewrap events would come before the event for this pillar.
   await post('/pillars', { tgt_type: 'root', name: 'last', value: 1 });
   const created = async () => (await events()).filter(({ subject }) => subject.endsWith('.created')).length;
   await waitFor('the event of the last one', async () => (await created()) === 6);

@@ -355,7 +355,7 @@ describe('narrow roles', () => {
 
   test('memberships and rules cannot give a minion more than 100 recipes either, and an import warns', async () => {
     await addCollection('more');
-    // An export from an earlier release may have such a pillar, and no minion gets it yet.
+    // An export from an earlier release may contain a pillar that is over the limit. No minion gets this one yet.
     const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(101) };
     assert.equal((await sendLines('/import', [record])).detail, undefined);
     const joined = { collections: ['many', 'more'] };

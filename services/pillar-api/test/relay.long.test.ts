@@ -80,7 +80,6 @@ describe('the relay', () => {
     return { started, told };
   }
 
-  /** Builds one write with `count` events. */
   function writeOf(count: number) {
     const events = Array.from({ length: count }, (_, i) => ({
       type: 'pillar.updated',

@@ -20,7 +20,7 @@ const THOROUGH = ['--phases', 'examples,coverage,fuzzing', '--max-examples', '6'
 const BRIEF = ['--phases', 'examples,fuzzing', '--max-examples', '2'];
 const EXAMPLES = ['--phases', 'examples'];
 /**
- * The admin and the identities pass the permission check, so they get more requests than callers with few permissions.
+ * The admin and the identities get more requests than other callers, because their requests pass the permission check.
  */
 const [DEEP, SHALLOW] = isSoakTest ? [THOROUGH, BRIEF] : [BRIEF, EXAMPLES];
 const FEWEST_ADMITTED = isSoakTest ? 3000 : 400;

@@ -14,8 +14,8 @@ const REASON = { 'colonnade-reason': 'Testing' };
 const PROTECTION = { collection: null, approvers: ['lead'] };
 
 /**
- * These operations' examples change nothing that a protection covers. test/review/protections-suite.ts checks that they
- * are held.
+ * The examples for these operations change nothing that a protection covers, so test/review/protections-suite.ts checks
+ * that they are held instead.
  */
 const MET_ELSEWHERE = [
   ...['POST /scopes/restore', 'POST /import', 'POST /estate-files/apply', 'POST /authorities/:name/rotate'],
@@ -87,7 +87,9 @@ describe('under a protection, no operation changes what a minion gets without a 
 
   const isHeld = (answer: ApiAnswer) => answer.status === 409 && plain(answer).field === 'protection';
 
-  /** Completes a held write through approval. Returns undefined if the response is not the operation's own. */
+  /**
+   * Gets a held write past the protection. Returns undefined if that produces no response from the operation itself.
+   */
   async function pass(step: Step): Promise<ApiAnswer | undefined> {
     const trust = (trusted: string[]) =>
       call(

@@ -122,12 +122,10 @@ export async function startWorld(
   };
 }
 
-/** Returns a response's body as plain JavaScript data. */
 export function plain(answer: ApiAnswer): Record<string, unknown> {
   return toPlain(answer.value ?? null) as Record<string, unknown>;
 }
 
-/** Sends plain JavaScript data as the body. */
 export function sendPlain(
   client: ApiClient,
   method: string,

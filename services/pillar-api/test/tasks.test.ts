@@ -234,8 +234,8 @@ describe('templates and tasks over HTTP', () => {
     const made = await task({ pillars, collections: ['web'] }, ann, key);
     const id = String(ok(made, 201).id);
     const replay = await task({ pillars, collections: ['web'] }, ann, key);
-    // Everything but the identity is replayed. Tokens are not stored, so a repeated request gets a new one for the same
-    // task.
+    // Everything but the identity is replayed. Tokens are not stored, so a repeated request gets a new token for the
+    // same task.
     const { identity: first, ...kept } = plain(made);
     const { identity: second, ...again } = plain(replay);
     assert.deepEqual([replay.headers.get('idempotent-replayed'), again], ['true', kept]);
@@ -268,7 +268,7 @@ describe('templates and tasks over HTTP', () => {
       const subjects = (await readStream(world.bus, EVENTS_STREAM)).map(({ subject }) => subject);
       return wanted.every((type) => subjects.includes(`colonnade.events.v1.${type}`));
     };
-    // They wait behind the 1200 events of the template "wide".
+    // These events are queued behind the 1,200 events of the template "wide".
     await waitFor('events', arePublished, { limitMs: 180_000 });
     const published = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => data.toString());
     const recorded = JSON.stringify(await auditRecords(world.bus), (_, v) =>

@@ -47,7 +47,9 @@ async function compare(store: Store, mutation: Mutation): Promise<Described[]> {
   return [{ kind: 'schema', scope, name, before, after }];
 }
 
-/** A changed secret has the same file form as before, so add a row to make the change visible. */
+/**
+ * Builds the rows for one change. A secret's file form doesn't show a new value, so a changed secret gets an extra row.
+ */
 function rowsOf({ isSecret = false, ...compared }: Described): ChangeRow[] {
   const rows = changeRows(compared);
   const { kind, scope, name } = compared;
@@ -77,7 +79,7 @@ async function comparePillar(store: Store, mutation: Mutation): Promise<Describe
   return [...(before ? [at(before, before)] : []), ...(after ? [at(after, undefined, after)] : [])];
 }
 
-/** Secret fields are compared by ID, because the ID changes whenever the value does. */
+/** Whether the pillar's secrets have changed. Fields are compared by ID, which changes whenever the value does. */
 function hasOtherSecrets(was: PillarDraft, is: PillarDraft): boolean {
   const secretsOf = ({ value, isSecret }: PillarDraft) =>
     readOutline(value)

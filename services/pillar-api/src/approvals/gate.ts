@@ -56,8 +56,8 @@ export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
   }
 
   /**
-   * A held write can still go through if the protection trusts the caller, or if the caller is the CI job of a
-   * repository whose reviews it accepts.
+   * Retries a held write with the passes that the caller qualifies for. A protection lets it through if it trusts the
+   * caller, or if the caller is the CI job of a repository whose reviews it accepts.
    */
   async function writeHeld<R>(attempt: Attempt<R>, asked: CallerRequest, first: HeldError): Promise<R> {
     const { principal } = asked;

@@ -34,12 +34,14 @@ export async function notesOnProposal(parts: Parts, mutations: readonly Mutation
   return [...notes];
 }
 
-/** Each recipe includes its state, so a rotated value counts as a new recipe. */
+/** Returns a pillar's recipes as text. The text includes the state, so a rotated value counts as a new recipe. */
 function recipesOf(pillar: PillarDraft | undefined): Set<string> {
   return new Set(pillar && sourcesIn(pillar as PillarRecord).map(({ marker }) => canonicalText(marker)));
 }
 
-/** Lists the tokens that can act under a protection's names, because an admin may have created them in advance. */
+/**
+ * Lists the existing tokens for the users that a protection names, because an admin may have created them in advance.
+ */
 export async function notesOnProtection(
   { estate, signInSettings }: Parts,
   protection: Omit<ProtectionRecord, 'tick'>,

@@ -2,7 +2,8 @@ import type { SignInIdentity } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 
-// Finds the person behind a caller. An admin can create a token under any name, and must not invent a second person.
+// Finds the person behind a caller. An admin can create a token under any name, but must not be able to pose as a
+// second person that way.
 
 /** An API token and the tick at which it was created. A sign-in has tick 0, because its issuer vouches for it. */
 type Link = { id: string; sub: string; tick: number };
@@ -38,14 +39,17 @@ export async function makersOf(store: Store, principal: Principal): Promise<stri
 }
 
 /**
- * Returns the name that a protection knows a person by. A token that is newer than the protection counts as its creator
- * until the protection lists it.
+ * Returns the name that a protection uses for a person. A token created after the protection goes by its creator's
+ * name, unless the protection lists that token.
  */
 export function nameUnder(protection: TokenPolicy, { tokens }: Person): string {
   return (findTrustedToken(protection, tokens) ?? tokens.at(-1) ?? tokens[0]).sub;
 }
 
-/** A token created while the protection did not exist may not record its creators far enough back. */
+/**
+ * Whether the token's chain of creators goes back far enough for this protection. It may not if the token was created
+ * while the protection did not exist.
+ */
 export function isTraceable(protection: TokenPolicy, { tokens }: Person): boolean {
   return tokens.length === 1 || findTrustedToken(protection, tokens) !== undefined;
 }

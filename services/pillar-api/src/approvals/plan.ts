@@ -21,8 +21,8 @@ export type Planned = {
   digest: string;
   needs: Need[];
   /**
-   * The reason that the proposal cannot be applied. `precondition_failed` means that it is stale because its records
-   * have changed.
+   * The reason the proposal cannot be applied. `precondition_failed` means that its records have changed, so it is
+   * stale.
    */
   problem: ColonnadeError | undefined;
 };
@@ -69,7 +69,7 @@ export async function planProposal({ estate }: { estate: Estate }, proposal: Pro
   return { clock, content, change, outcome, digest, problem, needs };
 }
 
-/** Proposals made before 0.4.0 have no `door` field. */
+/** Infers the door of a proposal made before 0.4.0, which has no `door` field. */
 function guessDoor({ mutations, staged, isForced }: Content): Door {
   if (staged !== undefined) return isForced ? 'import' : 'git';
   const has = (kind: string) => mutations.some((one) => one.kind.startsWith(kind));
@@ -105,7 +105,10 @@ function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
   });
 }
 
-/** A proposal from CI needs one extra approval, because its real author is unknown and may be one of the approvers. */
+/**
+ * Counts the approvals that a protection needs and has. A proposal from CI needs one extra, because its real author is
+ * unknown and may be one of the approvers.
+ */
 export function needOf(protection: ProtectionRecord, { author, approvals }: Proposal, digest: string): Need {
   const people: Person[] = [];
   for (const { person } of approvals.filter((one) => one.digest === digest))
@@ -117,7 +120,7 @@ export function needOf(protection: ProtectionRecord, { author, approvals }: Prop
   };
 }
 
-/** Whether the person is an approver and is not the same person as any of `others`. */
+/** Whether the person is an approver and is not one of `others`. */
 export function mayApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
   return isApprover(protection, person) && !others.some((other) => isSamePerson(protection, other, person));
 }

@@ -27,7 +27,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit'> 
 
 export type Proposal = Omit<ProposalRecord, 'about'> & About;
 
-/** IDs start with the time, so they sort in order of creation. */
+/** Generates an ID that starts with the time, so that proposals sort in order of creation. */
 export function newProposalId(nowMs: number): string {
   return nowMs.toString(36).padStart(9, '0') + randomBytes(2).toString('hex').slice(1);
 }
@@ -42,7 +42,7 @@ export function isWaiting({ state, ended }: Proposal): boolean {
 
 /**
  * Builds the mutation that stores a proposal and the event that announces it.
- * @param proposal its `tick` is the one at which it was read, or 0 if it is new
+ * @param proposal has the `tick` that it was read at, or 0 if it is new
  */
 export function putProposal(
   { id, state, pids, tick, ...about }: Proposal,

@@ -18,7 +18,7 @@ export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
   return nameOf(author) === sub;
 }
 
-/** The caller must be an approver other than the author for at least one of the protections. */
+/** Allows only an approver of at least one of the protections, and never the proposal's author. */
 export function refuseApproval(
   { principal, person, signInSettings }: Reviewer,
   { author }: Proposal,
@@ -58,9 +58,9 @@ export function refuseClose(
 }
 
 /**
- * Approvers added since the emergency count too, because the original ones may have left. The protection as it was at
- * the time decides who counts as a second person. An emergency that no protection held has no approvers, so any admin
- * can acknowledge it.
+ * Checks who may acknowledge an emergency change. Approvers added since then qualify too, because the original ones may
+ * have left, but the protection as it was at the time decides who counts as a second person. If no protection held the
+ * change, any admin can acknowledge it.
  */
 export function refuseAcknowledgement(
   reviewer: Reviewer,

@@ -75,7 +75,7 @@ async function askEitherLog(
   try {
     return await Promise.any([preferred, other]);
   } catch {
-    // Both failed. A single host has no second log, so the preferred log's error is the useful one.
+    // Both logs failed. A single host has no second log, so report the preferred log's error.
     return await preferred;
   } finally {
     clearTimeout(timer);

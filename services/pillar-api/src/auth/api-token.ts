@@ -34,7 +34,10 @@ export function isSignIn({ identity, parentId }: TokenDraft): boolean {
   return identity !== undefined || parentId !== undefined;
 }
 
-/** Sign-ins do not count, because they expire within a day and depend on the issuer. */
+/**
+ * Whether this is an unexpired admin API token. Sign-ins don't count, because they expire within a day and depend on
+ * the issuer.
+ */
 export function isLiveAdmin(token: TokenDraft, nowMs: number): boolean {
   return token.roles.includes('admin') && !isSignIn(token) && isLive(token, nowMs);
 }

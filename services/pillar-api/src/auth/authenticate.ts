@@ -34,8 +34,8 @@ export type Authenticator = {
   workloads: Workloads;
   noteUse: ReturnType<typeof createTokenUse>;
   /**
-   * The `retire_bootstrap_token` setting. It is checked on use, because a pillar-api with older settings may still
-   * register a bootstrap token.
+   * The `retire_bootstrap_token` setting. It is checked whenever a token is used, because a pillar-api with older
+   * settings may still register a bootstrap token.
    */
   isBootstrapRetired: boolean;
 };
@@ -44,8 +44,8 @@ export type Authenticator = {
 export type Principal = {
   sub: string;
   /**
-   * The API token's ID. For a traded sign-in, this is the ID of the original API token. Bearer tokens from OIDC_ISSUER
-   * have none.
+   * The API token's ID. For a sign-in obtained with an API token, this is that token's ID. Undefined for a bearer token
+   * from OIDC_ISSUER.
    */
   tokenId: string | undefined;
   /** The person or CI job that signed in at an issuer. Compare identities by issuer and subject, never by name. */
@@ -54,7 +54,7 @@ export type Principal = {
    * The signed-in person who created the caller's API token, and who counts as the author of whatever the token does.
    */
   madeBy?: SignInIdentity | undefined;
-  /** The caller's sign-in record, whether it came from an issuer or was traded for an API token. */
+  /** The caller's sign-in record, whether it was obtained from an issuer or with an API token. */
   signIn?: ApiTokenRecord | undefined;
   /**
    * Callers with the same key share a rate limit. Each API token has its own key, while all tokens of an OpenID Connect
@@ -78,7 +78,7 @@ export type Principal = {
   renew: () => Promise<Principal>;
 };
 
-/** Compared against when the id is unknown, so that known and unknown ids take the same time. */
+/** A dummy hash to compare against when the ID is unknown, so that known and unknown IDs take the same time. */
 const NO_HASH = Buffer.alloc(32);
 
 /**
@@ -132,7 +132,7 @@ async function ofApiToken(
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
   if (!matches(record, token) || record === undefined || !isLive(record, nowMs)) throw refuse();
-  // A traded sign-in acts as the API token that it came from, and expires with it.
+  // A sign-in obtained with an API token acts as that token, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
   if (holder === undefined || !isLive(holder, nowMs)) throw refuse();
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw refuse();
@@ -179,7 +179,7 @@ async function ofIssuer(
   };
 }
 
-/** A workload has no roles. It can act only on its own data, and its identity cannot sign grants. */
+/** Builds the principal for a workload, which has no roles, can act only on its own data, and cannot sign grants. */
 function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
   const isFirst = workload.kind === 'enrolment';
   const sub = isFirst ? 'enrolment' : workload.identity.sub;
@@ -201,7 +201,7 @@ function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Princi
   };
 }
 
-/** Computes the permissions of these roles. The result is for one request only. */
+/** Computes the permissions of these roles. Don't reuse the result across requests. */
 export function rightsOf(
   held: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] },
   tree: Access['tree'],

@@ -39,7 +39,10 @@ export function kindOf({ id }: Pick<ApiTokenRecord, 'id'>): 'sub' | 'jti' {
   return id.startsWith(`${PREFIX}sub.`) ? 'sub' : 'jti';
 }
 
-/** A token issued after the revocation is accepted, because the issuer has vouched for the user again. */
+/**
+ * Whether a revocation covers this token. A token issued after the revocation is accepted, because the issuer has
+ * vouched for the user again.
+ */
 export async function isRevoked(
   store: Pick<EstateStore, 'getToken'>,
   { sub, jti, issuedAtMs }: OidcIdentity,

@@ -121,7 +121,7 @@ function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): bo
   return tgtType === 'collection' && roles.some(({ collections }) => collections !== undefined);
 }
 
-/** A collection that does not exist yet is still covered by a scope that names it. */
+/** Returns the collection IDs to match against a scope. A scope can name a collection that does not exist yet. */
 function idsOf({ tgtType, tgtId }: ScopeTarget, branch: readonly { id: string }[]): readonly string[] {
   if (tgtType !== 'collection') return [];
   return branch.length === 0 ? [tgtId] : branch.map(({ id }) => id);
@@ -140,7 +140,7 @@ async function readTree(store: Tree): Promise<(id: string) => readonly string[]>
 }
 
 /**
- * Pillar names that control Salt itself need a separate permission.
+ * Requires an extra permission for pillar names that control Salt itself.
  * @throws ColonnadeError `forbidden`
  */
 export function requireNamePermission(

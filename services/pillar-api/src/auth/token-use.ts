@@ -1,6 +1,6 @@
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 
-/** The minimum interval between recording two uses of a token, so that not every read causes a write. */
+/** Record a token's use at most this often, so that not every read causes a write. */
 const EVERY_MS = 60_000;
 /** The maximum number of tokens to track. The map is cleared when it reaches this size. */
 const REMEMBERED = 10_000;

@@ -2,7 +2,9 @@ import { joinMemberships, type OutboxDraft } from '@colonnade/estate-store';
 import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
-/** The maximum number of scopes per event. This many fit in a hook's parameter even with the longest names. */
+/**
+ * The maximum number of scopes per event, chosen so that they fit in a hook's parameter even with the longest names.
+ */
 const SCOPES_PER_EVENT = 150;
 
 const COUNTED = {

@@ -102,7 +102,7 @@ export async function importEstate(
   }
 }
 
-/** A schema violation can involve several records, so a dry run reports it at line 1. */
+/** Rejects the whole import. A schema violation can involve several records, so a dry run reports it at line 1. */
 function refuseWhole({ detail, error: cause }: Fault, dryRun: boolean, reporting: Reporting): void {
   if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
   reporting.refuse(1, new ColonnadeError(cause.code, detail, { cause }));

@@ -7,8 +7,8 @@ import type { Planned } from './planned.ts';
 import { auditedChange } from './report.ts';
 
 /**
- * Keeps as many staged changes as a proposal can hold. Rule-based memberships and unchanged scopes are omitted, because
- * they are recomputed when the proposal is applied.
+ * Collects staged changes, up to the number that a proposal can hold. Rule-based memberships and unchanged scopes are
+ * omitted, because they are recomputed when the proposal is applied.
  */
 export function createOffer(importId: string) {
   const mutations: ImportChange[] = [];

@@ -46,7 +46,7 @@ export async function planCollection(
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   requireEstatePermission(principal, 'collection:write');
-  // A rule can select any minion.
+  // A rule can select any minion, so it needs permission for the whole estate.
   if (isRuled) requireEstatePermission(principal, 'minion:write');
   if (found === undefined && owner !== principal.sub)
     requireEstatePermission(principal, 'collection:assign-owner');

@@ -36,7 +36,7 @@ export type Content = { value: Value; isSecret: boolean; details: Partial<Planne
 /** A placeholder used in the change until crypto-kms has encrypted the fields. */
 const NOT_SEALED = { [ENC_MARKER]: null };
 
-/** The rules for outlines also apply to a plain value that replaces one. */
+/** Whether to plan a record as an outline. This includes a plain value that replaces an outline. */
 export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefined): boolean {
   if (asked.outline !== undefined || asked.hidden === true) return true;
   return found !== undefined && hasOutline(found.value) && !asked.is_secret;
@@ -111,8 +111,8 @@ function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
 }
 
 /**
- * Excludes a field that was already secret and whose new value also remains readable elsewhere, since a purge could not
- * hide that value.
+ * Returns the fields that become secret. It skips a field that was already secret if its new value is also readable
+ * elsewhere in the outline, since a purge could not hide that value.
  */
 function newlySecret({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
   const wasSealed = new Set(sealedIn(before).map(({ path }) => writePath(path)));

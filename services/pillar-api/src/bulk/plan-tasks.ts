@@ -51,7 +51,7 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
         'no such template; it must be in the estate, or come before this record in the file',
       );
     }
-    // The file chooses which minions get the token.
+    // The file chooses which minions get the task's token, so the caller must be allowed to reveal secrets.
     if (isLive && copy.delivery !== undefined) requireEstatePermission(principal, 'secret:reveal');
     return {
       ...planned,

@@ -36,7 +36,7 @@ export type Planned = {
   /** The record's name in reports. */
   key: string;
   change: ImportChange | undefined;
-  /** The pillarenv, if the record is a pillar. */
+  /** The pillarenv. Set only for pillar records. */
   scope?: string;
   /** Identifies the pillar in audit records. */
   objectRef?: ObjectRef;
@@ -72,7 +72,7 @@ export type Planning = {
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;
 
-/** Converts the old and new state to values for the report's diff. */
+/** Converts the old and new states to values for the report's diff. */
 export function shown(before: object | undefined, after: object): { before?: Value; after: Value } {
   return { ...(before === undefined ? {} : { before: fromPlain(before) }), after: fromPlain(after) };
 }
@@ -82,7 +82,7 @@ export function isUnchanged({ before, after }: { before?: Value; after: Value })
 }
 
 /**
- * An import needs each permission for the whole estate.
+ * Requires a permission for the whole estate, because scoped roles are not enough for an import.
  * @throws ColonnadeError `forbidden`
  */
 export function requireEstatePermission({ access }: Principal, permission: Permission): void {

@@ -42,7 +42,10 @@ function minionOf(record: BulkRecord): { master: string; id: string } | undefine
   return master === undefined || id === undefined ? undefined : { master, id };
 }
 
-/** Returns undefined if the target is invalid or an earlier record has yet to create it. Planning determines which. */
+/**
+ * Returns a pillar record's scope, or undefined if its target is invalid or has not been created yet. The planner tells
+ * those cases apart later.
+ */
 async function scopeOf(lookup: Lookup, record: Of<'pillar'>, user: string): Promise<string | undefined> {
   const minion = minionOf(record);
   if (minion !== undefined) return minionEnv(minion.id, minion.master);

@@ -82,7 +82,10 @@ export async function* readRecordGroups<R>(
   }
 }
 
-/** Aliases can make a short document use as much memory as the largest one allowed. */
+/**
+ * Whether a document may contain YAML aliases, which can make a short document use as much memory as the largest one
+ * allowed.
+ */
 function mayHaveAliases(text: string, format: BulkFormat): boolean {
   return format === 'yaml' && text.includes('&') && text.includes('*');
 }
@@ -115,7 +118,7 @@ function decode(decoder: TextDecoder, line: number, chunk?: Uint8Array): string 
   }
 }
 
-/** A line that starts with `---` always starts a new document, because YAML allows it nowhere else. */
+/** Splits YAML into documents at each line that starts with `---`, which YAML allows only as a separator. */
 async function* documentsOf(lines: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   let document: string[] = [];
   let chars = 0;

@@ -57,7 +57,10 @@ export function warningsOf(
   ];
 }
 
-/** A record written as JSON but sent as YAML would store its secrets in plain text. */
+/**
+ * Warns about a quoted `!secret`, because a record written as JSON but sent as YAML would store its secrets in plain
+ * text.
+ */
 function doubtQuotedTag(outline: Value = null): string | undefined {
   if (!canonicalText(outline).includes('{"!!secret":')) return undefined;
   return 'a quoted "!secret" is an ordinary key in YAML, so its value is not encrypted; write the tag !secret, or send JSON';

@@ -24,10 +24,11 @@ type Owner = string | undefined;
 const MEMBERS = 'members';
 /** Claimed when a value covered by a schema changes. */
 const SCHEMA_VALUE = 'schema-value';
-/** Claimed when a referenced grain changes. Only inventories depend on it, so they never delay other changes. */
+/** Claimed when a referenced grain changes. Only inventories depend on this claim, so it never delays other changes. */
 const GRAIN_VALUE = 'grain-value';
 /**
- * Claimed when a schema is set, or a reference that feeds into one. It cannot clash, since no pillar has an empty name.
+ * Claimed when a schema changes, or a reference that a schema depends on. It is the link claim for the empty name,
+ * which no pillar has.
  */
 const SCHEMA_LINK = LINK;
 /** A change to more minions than this is treated as a change to all of them. */
@@ -37,8 +38,8 @@ const ofValue = (name: string) => `value:${name}`;
 const ofLink = (name: string) => LINK + name;
 
 /**
- * A change that neither the reference check nor the schema check can reject needs no basis: it would also have passed
- * had it committed last, so the order does not matter. As a result, registrations and jobs never delay other changes.
+ * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
+ * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
  */
 export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: Checked): Basis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
@@ -72,7 +73,8 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
 }
 
 /**
- * Whether an inventory changes a pillar depends on the previous inventory, on references and on memberships.
+ * Returns the basis for an inventory change, whose effect on pillars depends on the previous inventory, references and
+ * memberships.
  * @param sent the scopes of the minions that sent an inventory
  * @param changed the scopes of the minions whose pillars change
  */
@@ -94,8 +96,8 @@ function moversOf(mutation: Mutation): Owner[] {
 }
 
 /**
- * A claim for one minion has two forms, so that it conflicts with changes to that minion or to all minions, but not to
- * a different one.
+ * Returns the claim keys for a subject. A single minion gets two keys, so that it conflicts with changes to itself or
+ * to all minions, but not with changes to another minion.
  */
 function claim(subject: string, owner: Owner): string[] {
   return owner === undefined ? [subject] : [`${subject}\n`, `${subject}\n${owner}`];

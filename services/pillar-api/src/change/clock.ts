@@ -2,10 +2,11 @@ import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { readChanges } from '../estate/read-snapshot.ts';
 
 /**
- * The latest store clock that this process has seen. A stale reading is a safe basis, since at worst it costs a retry.
+ * The latest store clock that this process has seen. It is safe to use a stale clock, since at worst that costs a
+ * retry.
  */
 export type KnownClock = {
-  /** Reads the store only the first time. */
+  /** Returns the cached clock, reading the store only on the first call. */
   recall(): Promise<Clock>;
   read(): Promise<Clock>;
   note(clock: Clock): void;

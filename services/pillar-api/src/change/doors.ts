@@ -13,7 +13,7 @@ export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
   pillar: { ...REFUSE, changes: 'writing, deleting, renaming, moving or restoring pillars' },
   schema: { ...REFUSE, changes: 'setting a schema' },
   git: { ...REFUSE, changes: '`plan` and `apply`' },
-  // An export must always import again, even if its estate had problems.
+  // An export must remain importable, even if its estate had problems.
   import: { ...REPORT, schemas: 'refuse', changes: 'an import' },
   // Scripts add a minion first and its pillars second.
   membership: {
@@ -35,7 +35,8 @@ export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
 };
 
 /**
- * `force` waives the reference and certificate checks, and an emergency also waives schemas. Neither applies to git.
+ * Returns how each check treats a change. `force` waives the reference and certificate checks, and an emergency also
+ * waives the schema check. Nothing is waived for changes from git.
  */
 export function verdictsOf(door: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
   const { references, schemas, certificates } = DOORS[door];

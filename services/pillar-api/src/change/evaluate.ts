@@ -74,7 +74,7 @@ export async function evaluateMinions(
   const pillars = change.bulk === undefined ? outcome.pillars : undefined;
   const basis = basisOf({ ...compared, mutations, pillars, verdicts }) ?? outcome.basis;
   const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
-  // Nothing waives the limit on recipes, except that an export from before the limit must import again.
+  // Only imports may exceed the recipe limit, so that exports that predate the limit remain importable.
   const asked = { certificates, refusesTooMany: door !== 'import' } as const;
   if (door !== 'automatic') faults.push(...(await findRecipeFaults(parts, mutations, asked)));
   const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
@@ -86,7 +86,10 @@ export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {
   return ruled.mutations.length === 0 ? mutations : [...mutations, ...ruled.mutations];
 }
 
-/** A failed merge costs a minion its whole pillar, including names that a restricted role may not write. */
+/**
+ * Whether the caller may force a change that breaks merges. That takes permission for all names in the scope, because a
+ * minion whose merge fails loses its whole pillar.
+ */
 async function mayBreakMerges(principal: Principal, pillars: readonly PillarChange[]): Promise<boolean> {
   const mayWrite = await selectOn(principal, 'pillar:write');
   const written = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());

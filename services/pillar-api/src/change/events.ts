@@ -43,7 +43,10 @@ function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[
   return [pillarMovedEvent(before.name === after.name ? 'pillar.moved' : 'pillar.renamed', after, before)];
 }
 
-/** Salt and hooks identify a minion by its ID, so they see a rename as a deletion followed by a registration. */
+/**
+ * Builds the events for changed minions. Salt and hooks identify a minion by its ID, so a rename becomes a deletion
+ * followed by a registration.
+ */
 function minionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
   const gone = minions.find(({ after }) => after === undefined);
   const moved = minions.find(({ after }) => after !== undefined && after.id === gone?.before?.id)?.after;

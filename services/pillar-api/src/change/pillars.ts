@@ -8,7 +8,7 @@ import { isGenerated } from '../generated/slots.ts';
 
 type Store = Estate['store'];
 
-/** Adds the deletion of the generated values that a deleted minion would leave behind. */
+/** Adds mutations to delete the generated values that a deleted minion would leave behind. */
 export async function completeDeletions(
   store: Store,
   mutations: readonly Mutation[],

@@ -19,7 +19,9 @@ export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>
   };
 }
 
-/** A collection can be deleted only after its rule-based members have left, so the commit adds its deletion last. */
+/**
+ * The commit applies these mutations last, because a collection's rule-based members must leave before it is deleted.
+ */
 export function deletesCollection({ kind }: Mutation): boolean {
   return kind === 'collection.delete';
 }

@@ -29,10 +29,10 @@ type Parts = Omit<EvaluateParts, 'clock'> & {
   onUnsettled(): void;
 };
 
-/** How many times, and for how long, to try a change when other writes land between its checks and its commit. */
+/** Limits on the number and duration of attempts when other writes land between a change's checks and its commit. */
 const TRIES = 20;
 const TRY_MS = 60_000;
-/** From this attempt on, rule-based memberships that keep changing no longer delay the commit. */
+/** Starting with this attempt, commit first and update the rule-based memberships afterward. */
 const DEFERRING_TRY = 5;
 
 export function createEstate(given: Parts): Estate {
@@ -83,7 +83,7 @@ export function createEstate(given: Parts): Estate {
     const { previewed, showsEffects } = change;
     let outcome = isFresh ? previewed : undefined;
     if (outcome === undefined) {
-      // Once the effects have been shown, keep the same memberships and repeat only the checks.
+      // If the user has already seen the effects, keep the same memberships and repeat only the checks.
       const records = (showsEffects && previewed) || (await evaluateRecords(parts, change));
       outcome = await evaluateMinions(parts, { ...change, showsEffects: false }, records);
     }
@@ -102,7 +102,10 @@ export function createEstate(given: Parts): Estate {
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
-  /** Memberships that do not fit in the transaction, or that keep changing, are updated right after the commit. */
+  /**
+   * Whether to update rule-based memberships right after the commit, because they keep changing or don't fit in the
+   * transaction.
+   */
   function defersMembers({ bulk }: Change, { mutations, ruled }: Outcome, tried: number): boolean {
     if (ruled.mutations.length === 0 || mutations.some(deletesCollection)) return false;
     const count = (bulk?.stage?.count() ?? mutations.length) + ruled.mutations.length;
@@ -120,8 +123,8 @@ export function createEstate(given: Parts): Estate {
     // Leave rule-based memberships out of the proposal, because they are recomputed when it is applied.
     const offer = (): Offered => {
       const { mutations, events } = outcome;
-      // The author's permissions are unknown when the proposal is applied, so record now whether the author could force
-      // it.
+      // The author's permissions are unknown by the time the proposal is applied, so record now whether it may be
+      // forced.
       const isForced = actor.force && outcome.skipped.includes('references');
       return { content: { mutations, events, door, isForced }, more: 0 };
     };
@@ -154,7 +157,7 @@ export function createEstate(given: Parts): Estate {
     parts.onWritten(bulk === undefined ? withRuled(outcome) : [], bulk !== undefined);
     notePillars(outcome.events);
     for (const audited of bulk?.audited ?? []) noteChange(audited);
-    // The change is stored, so a failure from here on must not fail its request.
+    // The change is already stored, so a failure from here on must not fail the request.
     await settle(actor.name, outcome, bulk !== undefined).catch(parts.onUnsettled);
   }
 

@@ -126,8 +126,8 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     const outcomes = new Map<string, Outcome>();
     for (const name of some) {
       if (!names.has(name)) continue;
-      // A minion's own pillars may fix the errors found so far, so start over rather than let them hide errors in other
-      // names.
+      // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
+      // errors in other names are still found.
       if (mergings.some((one) => one.hasGivenUp())) mergings = start();
       const refers = graphs.some(({ targets }) => targets.has(name));
       const held = both(schemas, (byName) => (evenHidden ? undefined : byName.get(name)) ?? []);
@@ -163,7 +163,9 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     groupsOf,
     /** Whether `compare` needs the grains of each minion. */
     needsGrains: ofGrains.size > 0,
-    /** Returns the changes for one minion. An environment adds only the changes that `auto` does not already show. */
+    /**
+     * Returns the changes for one minion. For other environments, it lists only the changes that `auto` doesn't have.
+     */
     compare(groups: Groups, own?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
       const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own, grains));
       if (others.length === 0) return auto;

@@ -192,7 +192,7 @@ test('rejects a change that breaks the pillar of an existing or new minion', asy
   await estate.check(create('idle', 'x', ref('gone')));
   await estate.check(create('base', 'x', ref('gone'), true));
 
-  // The cache picks up a write made elsewhere.
+  // Write directly to the store, to check that the cache picks up writes made elsewhere.
   await estate.write(create('eu', 'zone', 1), create('web', 'site', [ref('zone'), ref('gone')]));
   await assert.rejects(estate.check(remove('eu/zone')), /references: site:0 for m\/a, m\/b: [^;]*$/u);
   await estate.check(update('eu', 'zone', 2));

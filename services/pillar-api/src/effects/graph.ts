@@ -33,7 +33,10 @@ export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefine
   }
 }
 
-/** An outline that cannot be read gets an edge to itself, so that it is resolved and reported. */
+/**
+ * Adds a pillar's references to the graph. An unreadable outline gets an edge to itself, so that it is resolved and its
+ * error is reported.
+ */
 export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar): void {
   const found = targetsOf(pillar);
   const outline = found && readOutline(pillar.value);

@@ -12,7 +12,6 @@ import {
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 
-/** The pillars of one scope, by name. */
 export type Scope = ReadonlyMap<string, PillarRecord>;
 
 /** The pillar of one minion, merged name by name and without decrypting. */
@@ -33,8 +32,8 @@ function factText(fact: string): string {
 }
 
 /**
- * Returns a function that starts merging a list of scopes. The merges reuse the results for layers they have in common.
- * If no grains are given, they stay as placeholders, like facts.
+ * Returns a function that starts merging a list of scopes. Merges that have layers in common share the results. If no
+ * grains are given, references to them remain placeholders.
  */
 export function createMerger(): (scopes: readonly Scope[], grains?: ValueObject) => Merging {
   const mergePlain = createPlainMerger();

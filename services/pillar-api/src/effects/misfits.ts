@@ -81,7 +81,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     for (const { asked } of batches.values()) await ask(asked);
   }
 
-  /** An environment adds only the violations that `auto` does not already show. */
+  /** Tallies a minion's violations. For other environments, it counts only the violations that `auto` doesn't have. */
   function count(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
     const inAuto = new Set<string>();
     for (const { env, trials } of outcomes)
@@ -110,7 +110,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
   return {
     add,
     flush,
-    /** A new minion is validated more leniently, so existing minions must not reuse its results. */
+    /** Validates a new minion, then clears the cached results, because existing minions are validated more strictly. */
     async judgeNew(outcomes: readonly Outcome[]): Promise<void> {
       add(undefined, outcomes);
       await flush();

@@ -25,7 +25,7 @@ export type EstateChange = {
   fleets: Both<Fleet>;
   /** The changed minions before and after, keyed by `master/id`. */
   minions: Both<ReadonlyMap<string, Minion | undefined>>;
-  /** The grains of the new inventories, by `master/id`. */
+  /** The grains in the new inventories, keyed by `master/id`. */
   grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection's ancestors or a master's environments change. */
   movesScopes: boolean;
@@ -108,7 +108,6 @@ export async function readMinions(
   return found;
 }
 
-/** The grains of some minions, before and after a change. */
 export async function readGrains(
   view: Pick<PickReads, 'pickInventories'>,
   keys: Iterable<string>,

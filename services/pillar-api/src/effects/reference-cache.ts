@@ -33,7 +33,7 @@ export function createReferenceCache(store: Store): ReferenceCache {
       known = own;
       const { clock, changed } = await readChanges(store, own.clock);
       if (changed === 'all') {
-        // A flood of writes must not keep the caller reading forever.
+        // Reread only once, so that a flood of writes cannot keep the caller waiting forever.
         if (isReread) return own.graph;
         if (known === own) known = undefined;
         continue;

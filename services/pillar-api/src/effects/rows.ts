@@ -73,7 +73,10 @@ function replace(value: Value, by: (part: Value) => Value | undefined): Value {
   return isMapping(value) ? objectOf(entriesOf(value).map(([key, part]) => [key, replace(part, by)])) : value;
 }
 
-/** A JSON pointer does not distinguish list indexes from keys, so this consults the value. */
+/**
+ * Converts a JSON pointer to path steps. It needs the value, because a pointer doesn't distinguish list indexes from
+ * keys.
+ */
 export function stepsOf(pointer: string, whole: Value | undefined): Step[] {
   let at = whole;
   const steps: Step[] = [];

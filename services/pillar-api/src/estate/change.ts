@@ -51,7 +51,7 @@ export type Change = Write & {
   idempotency?: AnswerDraft | undefined;
   /**
    * Set for an import or an apply, whose planner has already passed each pillar to `checkPillar` and filled in
-   * `events`. With a `stage`, `mutations` only needs the mutations that can affect minions.
+   * `events`. If `stage` is set, `mutations` only has to list those that can affect minions.
    */
   bulk?: { stage?: Stage; audited: readonly Changed[]; offer?(): Offered } | undefined;
   /**
@@ -71,7 +71,7 @@ export type Stage = {
   id: string;
   add(mutations: readonly Mutation[]): Promise<void>;
   count(): number;
-  /** If this fails, a later sweep removes the rows. */
+  /** Discards the staged rows. If this fails, a later sweep removes them. */
   drop(): Promise<void>;
 };
 

@@ -13,7 +13,6 @@ import type {
 import { fromPlain } from '@colonnade/value';
 import { serveField } from './view-fields.ts';
 
-/** The event types for one kind of record. */
 type Of<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
 type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;

@@ -3,7 +3,7 @@ import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade
 import type { Principal } from '../auth/authenticate.ts';
 import type { Change, Door, Outcome, PillarChange, Stage } from './change.ts';
 
-/** Records that no minion's pillar depends on, and that no protection holds. */
+/** Mutations that affect no minion's pillar and that protections never hold. */
 export type Bookkeeping = Extract<
   Mutation,
   { kind: `${'token' | 'service' | 'proposal' | 'reviews'}.${string}` }

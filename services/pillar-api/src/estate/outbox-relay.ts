@@ -179,7 +179,7 @@ async function publishRow(options: RelayOptions, row: OutboxRow, incarnation: st
   // over.
   if (!options.bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
   const { duplicate } = await options.bus.publishDurable(
-    // An earlier attempt may have succeeded without its process surviving to see the acknowledgement.
+    // An earlier attempt may have succeeded just before its process died, without seeing the acknowledgment.
     { ...toMessage(row, incarnation), allowDuplicate: true },
     startCall(PUBLISH_BUDGET_MS),
   );

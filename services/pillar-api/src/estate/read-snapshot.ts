@@ -4,7 +4,7 @@ type Store = Pick<EstateStore, 'snapshot'>;
 
 const NOTHING: EstateQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
-/** A snapshot that holds only what the query names. */
+/** Reads a snapshot of only the records that the query names. */
 export function pickSnapshot(store: Store, query: Partial<EstateQuery>): Promise<EstateSnapshot> {
   return store.snapshot({ ...NOTHING, ...query });
 }

@@ -10,7 +10,7 @@ export type RetentionSettings = {
   keepVersions: number | undefined;
   /** How many days to keep a version after it is replaced or its pillar is deleted, or undefined to keep it forever. */
   keepDays: number | undefined;
-  /** The interval between runs. With 0, retention runs only on request. */
+  /** The interval between runs. If it is 0, retention runs only on request. */
   runMs: number;
 };
 
@@ -97,7 +97,6 @@ function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings): Reten
   return { keep, beforeMs: keepDays === undefined ? undefined : Date.now() - keepDays * DAY_MS };
 }
 
-/** Builds the audit record for a scheduled or requested run. */
 function describe(by: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'deletecollection',

@@ -102,7 +102,7 @@ async function requireTgtId(
   return id;
 }
 
-/** The ID may be given in its own field or as tgt_id. If both are given, they must match. */
+/** Reads an ID from its own field or from tgt_id. If both are given, they must match. */
 function oneId(
   asked: TargetRequest,
   field: 'minion_id' | 'collection_id',

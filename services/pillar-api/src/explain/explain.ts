@@ -188,7 +188,8 @@ function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], as
 }
 
 /**
- * A merged pillar can exceed the bus's message limit. The request itself is not too large, so the status is not 413.
+ * Explains the error when a merged pillar exceeds the bus's message limit. The status is not 413, because the request
+ * itself is not too large.
  */
 function asTooLargeToTell(
   thrown: unknown,

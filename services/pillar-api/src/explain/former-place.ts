@@ -13,7 +13,7 @@ type Picked = { what: string; state: State<{ tick: number }> };
 type PlaceThen = {
   /** Undefined if nothing has changed since then, or if the minion did not exist. */
   former: FormerPlace | undefined;
-  /** The next change to each record. A time resolves to a tick before all of these. */
+  /** The next change to each record. When a time is converted to a tick, the result precedes all of these. */
   ends: Pick<VersionMark, 'tick' | 'updatedAtMs'>[];
   /** Returns one sentence for each record that is unknown at this tick. */
   gapsAt(tick: number): string[];
@@ -38,7 +38,11 @@ export async function readPlaceThen(
     return state?.record;
   };
   const tree = new Map<string, CollectionRecord | undefined>();
-  /** @returns the ID, unless the collection is unknown or its own ancestor, which can happen around a gap */
+  /**
+   * Adds a collection and its ancestors to `tree`.
+   * @returns the ID, or undefined if the collection is unknown or is its own ancestor, which a gap in the history can
+   * cause
+   */
   const climb = async (id: string | undefined): Promise<string | undefined> => {
     if (id === undefined || tree.has(id)) return id && tree.get(id)?.id;
     tree.set(id, undefined);

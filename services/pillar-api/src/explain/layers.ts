@@ -51,7 +51,10 @@ export async function describeLayers(
   };
 }
 
-/** One snapshot covers every pillar that has not changed since. Only the rest are read individually. */
+/**
+ * Returns a function that finds a pillar's version at the explanation's clock. Unchanged pillars come from one
+ * snapshot, and the rest are read individually.
+ */
 export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
   const now = await pickSnapshot(store, { scopes });
   const pillars = new Map([...now.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));

@@ -48,7 +48,7 @@ export async function openPast(
   };
 }
 
-/** Each scope is read once, since the past does not change. */
+/** Returns a reader that caches each scope's history, since the past does not change. */
 function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
   const held = new Map<string, Known>();
   let room: number = LIMITS.scopeVersions;

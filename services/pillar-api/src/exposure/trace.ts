@@ -38,7 +38,7 @@ export function traceUser(
       if (isShown) whole.add('revealed');
       continue;
     }
-    // A restore brings the same plaintext back as a secret.
+    // Mark an unsealed secret as exposed, because a restore can make the same plaintext secret again.
     if (before && isWholeSecret(before) && !version.isSecret) whole.add('was-plain');
     for (const id of unsealedIds(before, version)) fields.get(id)?.add('was-plain');
     // There is no way to tell which fields the purged versions had.
@@ -69,7 +69,10 @@ function unsealedIds(before: PillarVersion | undefined, version: PillarVersion):
   });
 }
 
-/** If the revealed version has been removed, the oldest remaining one may still hold the same secrets. */
+/**
+ * Returns the version that a reveal showed. If that version has been removed, it returns the oldest remaining one,
+ * which may hold the same secrets.
+ */
 function versionShown(
   versions: readonly PillarVersion[],
   { clock, atMs }: Reveal,
@@ -80,7 +83,10 @@ function versionShown(
   return then ?? versions[0];
 }
 
-/** The oldest remaining version may still hold what the pillar's creator wrote. */
+/**
+ * Whether the user wrote this version. The pillar's creator counts as an author of the oldest remaining version, which
+ * may still hold the original value.
+ */
 function isAuthor(version: PillarVersion, before: PillarVersion | undefined, user: string): boolean {
   return version.updatedBy === user || (before === undefined && version.createdBy === user);
 }
@@ -90,7 +96,10 @@ function ciphertextOf({ value }: PillarVersion): string | undefined {
   return (value as { $enc?: { ct_b64?: string } } | null)?.$enc?.ct_b64;
 }
 
-/** Handles a whole secret with a new ciphertext. A restore encrypts again, so the value could be any earlier one. */
+/**
+ * Returns the reasons a user may know a whole secret whose ciphertext has changed. A restore re-encrypts, so its value
+ * could be any earlier one.
+ */
 function knownOfWhole(
   { op }: PillarVersion,
   before: PillarVersion | undefined,
@@ -104,8 +113,8 @@ function knownOfWhole(
 }
 
 /**
- * Returns the reasons that a new field inherits from the previous version. Encrypting a plain field purges that
- * version.
+ * Returns the reasons that a new secret field inherits from the previous version. If that version was purged, the field
+ * may have been plain in it.
  */
 function inherited(before: PillarVersion | undefined, whole: Known, wrote: readonly Why[]): Why[] {
   if (before?.purged) return [before.isSecret ? 'purged' : 'was-plain'];

@@ -65,7 +65,6 @@ export async function findOrphans(store: Store, pillars: readonly PillarRecord[]
   return generated.filter(({ name }) => !used.has(name));
 }
 
-/** The pillars of a minion's own scope. */
 export async function readOwnPillars(
   store: Pick<Store, 'snapshot'>,
   { master, id }: MinionKey,

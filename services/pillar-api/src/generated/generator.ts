@@ -13,19 +13,22 @@ import { scheduledMs } from './slots.ts';
 export type Generator = {
   /** Call this after each write to the estate. */
   notice(mutations: readonly Mutation[]): void;
-  /** Asks for a pass over the whole estate. */
+  /** Requests a pass over the whole estate. */
   ask(): void;
   isDue(): Promise<boolean>;
   /** Runs one round of the job while the lease is held. */
   run(round: Round): Promise<void>;
-  /** What this process found in its last pass over the whole estate. */
+  /** Returns the results of this process's last pass over the whole estate. */
   lastPass(): Pick<Pass, 'overdue' | 'authorities'> | undefined;
 };
 
 /** A periodic pass picks up any work that a killed process left behind. */
 const PERIOD_MS = 600_000;
 const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
-/** In a large estate, something is always due. Resting after each pass limits searching to a fifth of the time. */
+/**
+ * Rest after each pass, so that searching takes at most a fifth of the time even in a large estate where something is
+ * always due.
+ */
 const REST_FACTOR = 4;
 
 export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
@@ -61,7 +64,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
         per === undefined && mutation.kind !== 'pillar.restore' ? scheduledMs(marker, every as string) : 0,
       );
     }
-    // A new reference, a deleted override or a moved collection can bring a recipe into effect.
+    // A new reference, a deleted override or a moved collection can make a recipe apply to more minions.
     const mayUncover = outline
       ? !outline.generated
       : /^(?:pillar\.delete|collection\.|master\.)/u.test(mutation.kind);

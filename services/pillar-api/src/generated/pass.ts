@@ -26,7 +26,6 @@ export type Pass = {
   isUnfinished: boolean;
   /** Empty unless the estate has certificates. */
   authorities: readonly Authority[];
-  /** The time spent generating values. */
   makingMs: number;
 };
 

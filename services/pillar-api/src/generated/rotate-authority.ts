@@ -56,7 +56,10 @@ export async function findScopesOfAuthority(store: Estate['store'], name: string
   return [...scopes];
 }
 
-/** Finds a certificate from this CA that the next step would cut off from its peers. */
+/**
+ * Finds a certificate that still has an older bundle from this CA, and that the next rotation step would cut off from
+ * its peers.
+ */
 async function findBehind(store: Estate['store'], { name, bundle }: Authority) {
   const isBehind = (slot: Slot) => {
     const { recipe } = slot.source;

@@ -113,9 +113,9 @@ export function dueAtMs(slot: Slot, bundle: string | undefined): number {
 }
 
 /**
- * Rotating for all minions stores `rotated_at` in the recipe, plus `dropped_at` if the previous values are dropped.
- * Each minion's value records the `rotated_at` that it was generated for, so clocks on different hosts are never
- * compared.
+ * Whether a minion's value predates the recipe's last rotation. Rotating for all minions stores `rotated_at` in the
+ * recipe, plus `dropped_at` if the previous values are dropped. Each minion's value records the `rotated_at` that it
+ * was generated for, so clocks on different hosts are never compared.
  */
 export function isMadeBefore({ held, source }: Slot, time: 'rotated_at' | 'dropped_at'): boolean {
   return (timeIn(held, 'rotated_at') ?? 0) < (timeIn(source.marker, time) ?? 0);

@@ -122,7 +122,7 @@ async function write(
   }
 }
 
-/** The effects of a plan depend on the scopes that minions share. */
+/** Requires the scopes that minions share to be unchanged at commit time, because a plan's effects depend on them. */
 export function unchangedScopes(
   clock: Clock,
   masters: Iterable<MasterRecord>,

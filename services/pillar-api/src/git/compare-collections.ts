@@ -73,7 +73,10 @@ function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void 
     throw invalid(`parent: a tree can have at most ${LIMITS.collectionDepth} levels`);
 }
 
-/** A parent outside the repository would pass its secrets to the members, and a rule can select any minion. */
+/**
+ * Rejects a change that reaches outside the repository. An outside parent would pass its secrets to the members, and a
+ * rule can select any minion.
+ */
 function checkOwned(
   { estate }: Comparison,
   found: CollectionRecord | undefined,

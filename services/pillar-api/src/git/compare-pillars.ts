@@ -17,7 +17,6 @@ type File = FileOf<'pillar'>;
 const NEW_SECRET =
   'To add a secret, use !generate, or store it as a hidden pillar and refer to it with !secret-ref';
 
-/** Plans new, changed and deleted pillars. */
 export async function comparePillars(comparison: Comparison, files: readonly Lined<File>[], tree: Tree) {
   const { estate } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());

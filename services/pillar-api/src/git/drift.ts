@@ -33,7 +33,8 @@ export type Subject = {
 };
 
 /**
- * The files reflect every tick through `upTo`, plus the tick of their own last apply. Other writes may fall in between.
+ * The changes that the files already reflect: every tick through `upTo`, plus the tick of their last apply. They don't
+ * reflect other writes between the two.
  */
 export type Baseline = { upTo: number; applied: number | undefined };
 

@@ -11,7 +11,9 @@ export type FileOf<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K
 
 const STORED_SECRET = markerOf('!secret', null);
 
-/** Secrets in lists keep their IDs, because a position alone doesn't identify them. */
+/**
+ * Converts a pillar to its file form. Secrets in lists keep their IDs, because a position alone doesn't identify them.
+ */
 export function pillarForm({ value, isSecret }: Pick<PillarRecord, 'value' | 'isSecret'>): PillarForm {
   const outline = readOutline(value);
   if (outline === undefined) return { form: isSecret ? STORED_SECRET : outlineOf(value), hidden: false };

@@ -6,7 +6,7 @@ import { isOtherCertificate } from '../secrets/outlines/made.ts';
 import type { Comparison, Difference } from './comparison.ts';
 import { placeOf } from './owned-estate.ts';
 
-// Keeps an apply from losing data unless someone has acknowledged it. Changes to estate.yaml go through review too.
+// Keeps an apply from losing data unless estate.yaml allows it. Changes to that file go through review too.
 
 export function checkDeletions({ differences, problems }: Comparison, head: FilesHead): void {
   const most = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
@@ -21,7 +21,10 @@ function deletionsOf({ planned, before, after }: Difference): number {
   return ((before ?? []) as string[]).filter((id) => !(after as string[]).includes(id)).length;
 }
 
-/** A rename in git looks harmless, but gives every minion a new password. */
+/**
+ * Guards against losing generated values. Renaming a recipe in git looks harmless, but gives every minion a new
+ * password.
+ */
 export function checkGenerated({ differences, problems, notes }: Comparison, head: FilesHead): void {
   const unused = new Set(head.drop_generated);
   for (const { scope, pillar, line, before = null, after = null } of differences) {
@@ -46,7 +49,10 @@ export function checkGenerated({ differences, problems, notes }: Comparison, hea
     notes.push(`drop_generated lists ${path}, which this plan keeps. Remove it from estate.yaml.`);
 }
 
-/** An apply skips hidden pillars that are not in the files, so only a pull tells the files about their secrets. */
+/**
+ * Keeps an apply from dropping a hidden pillar's secret that the files have never pulled. A successful apply doesn't
+ * prove that they have, because it skips hidden pillars that are not in the files.
+ */
 export async function checkUnseenSecrets(
   store: Pick<EstateStore, 'getVersionBefore'>,
   { estate, differences, problems }: Comparison,

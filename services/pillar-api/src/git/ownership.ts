@@ -49,7 +49,7 @@ export function createOwnership(
 }
 
 /**
- * Overlapping repositories would undo each other's changes.
+ * Rejects a repository that overlaps another, because the two would undo each other's changes.
  * @throws ColonnadeError `conflict`
  */
 export function refuseOverlap(

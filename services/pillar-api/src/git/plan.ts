@@ -175,7 +175,7 @@ function identityOf(record: Lined['record']): string {
   return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
 }
 
-/** A certificate from an unknown CA would make the apply or its minions' merges fail. */
+/** Rejects certificates from an unknown CA, which would make the apply or the minions' merges fail. */
 async function checkAuthorities({ kms, newCall }: PlanParts, comparison: Comparison): Promise<void> {
   for (const difference of comparison.differences) {
     const { authorities = [], generate = [] } = difference.planned.fields?.plan ?? {};

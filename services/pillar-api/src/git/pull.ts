@@ -49,7 +49,7 @@ function recordsOf({ collections, minions, pillars, schemas, isOwned }: OwnedEst
   ];
 }
 
-/** Files that match the estate need a new `seen` only if the old one would block a later plan. */
+/** Whether files that match the estate still need a new `seen` clock, because the old one would block a later plan. */
 async function needsNewClock(
   store: Estate['store'],
   estate: OwnedEstate,

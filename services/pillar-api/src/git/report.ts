@@ -8,7 +8,6 @@ import type { Comparison, Difference } from './comparison.ts';
 
 const PROBLEMS = 100;
 
-/** @param held the protections that hold the changes */
 export function reportPlan(
   { estate, differences, problems, notes }: Comparison,
   effects?: Effects,

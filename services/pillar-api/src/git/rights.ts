@@ -4,7 +4,10 @@ import { CI_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 
-/** crypto-kms does not know about these permissions, so `secret:reveal` lets a job place secrets but not read them. */
+/**
+ * The permissions that a repository can give its CI jobs. crypto-kms knows nothing of them, so `secret:reveal` lets a
+ * job place secrets but not read them.
+ */
 const ALLOWED: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = {
   'salt-control': 'pillar:salt-control',
   'secret-refs': 'secret:reveal',
@@ -27,8 +30,8 @@ export function requireReading(principal: Principal, repository: RepositoryRecor
 }
 
 /**
- * Returns the caller with the permissions that a plan assumes. A CI job gets those of the jobs that apply, so it learns
- * early what they may not write. A person's plan never fails on permissions, since someone else may apply it.
+ * Returns the caller with the permissions to plan with. A CI job gets the permissions of the jobs that apply, so that a
+ * forbidden write shows up in the plan. A person's plan never fails on permissions, since someone else may apply it.
  * @throws ColonnadeError `forbidden`
  */
 export function asPlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
@@ -63,7 +66,10 @@ function rightsOfJobs(trusts: readonly RepositoryTrust[]): Permission[] {
   return [...permissionsOf(['editor']), ...trusts.flatMap(({ allow }) => allow.map((one) => ALLOWED[one]))];
 }
 
-/** Files do not name owners, so whoever applies them must be able to create collections for the repository's owner. */
+/**
+ * Adds permissions to the caller. They always include `collection:assign-owner`, because files don't name owners and
+ * new collections belong to the repository's owner.
+ */
 function withRights(principal: Principal, more: Iterable<Permission>): Principal {
   const whole = new Set<Permission>([...principal.access.whole, ...more, 'collection:assign-owner']);
   return { ...principal, permissions: whole, access: { ...principal.access, whole } };

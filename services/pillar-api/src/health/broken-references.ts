@@ -36,7 +36,10 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
   };
 }
 
-/** Returns the scope of a changed pillar or minion. Other keys pass through, and never look like a minion's scope. */
+/**
+ * Returns the scope of a changed pillar or minion. Other keys are returned as is, and cannot be mistaken for a minion's
+ * scope.
+ */
 function scopeOf(key: ChangeKey): string {
   if (!key.startsWith('minion:')) return key.replace(/^scope:/u, '');
   const { master, id } = splitMinionKey(key.slice('minion:'.length));

@@ -16,8 +16,8 @@ export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
 }
 
 /**
- * Both the fraction used and the free bytes must be bad: a large disk can be mostly full, and a small one never has
- * much room.
+ * Reports a disk only if it is both mostly full and low on free bytes. Either test alone would raise false alarms on
+ * very large or very small disks.
  */
 export function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;

@@ -59,7 +59,7 @@ function findMissing(
   pinged: readonly string[],
 ): Placement {
   const hosts = new Set(placement.map(({ host }) => host));
-  // The placement came with a backup of another installation.
+  // If no running process is on a listed host, the placement was restored from another installation's backup.
   if (!running.some(({ host }) => hosts.has(host))) return [];
   // Older releases report the system's host name, so such a process could be any instance of its service.
   const unsure = new Set(running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service));
@@ -71,7 +71,9 @@ function findMissing(
   });
 }
 
-/** Whether a process of the service is running, but did not send its vitals in time. A standby answers no ping. */
+/**
+ * Whether a process of the service answered the ping but did not send its vitals in time. Standbys don't answer pings.
+ */
 function isLate(service: string, running: readonly Process[], pinged: readonly string[]): boolean {
   const reported = running.filter((one) => one.service === service && one.hook_runner?.role !== 'standby');
   return pinged.filter((name) => name === service).length > reported.length;
@@ -115,7 +117,10 @@ function describeStandbys(running: readonly Process[]): string | undefined {
   );
 }
 
-/** An older hook-runner reports no role, and answers only while it is the leader. */
+/**
+ * Reports more than one leading hook-runner. An older one counts as a leader, because it reports no role and answers
+ * only while it leads.
+ */
 function judgeLeaders(running: readonly Process[]): Finding[] {
   const leaders = running.filter(
     (one) => one.service === 'hook-runner' && one.hook_runner?.role !== 'standby',

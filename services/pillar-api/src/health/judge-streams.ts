@@ -21,7 +21,7 @@ import { describeFill, FILLING, type Finding } from './finding.ts';
 
 /** Above this fraction, the next message may not fit. */
 const FULL = 0.95;
-/** AUDIT is nearly empty while its readers work, and replacing a lost host can take days. */
+/** Warn about AUDIT early: it is normally almost empty, and replacing a lost host can take days. */
 const AUDIT_FILLING = 0.1;
 const HOUR_MS = 3_600_000;
 /** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
@@ -75,7 +75,10 @@ export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Findi
   });
 }
 
-/** Assumes that messages keep arriving at the average rate since the oldest one, and that none are removed. */
+/**
+ * Estimates when a stream will be full, assuming that messages keep arriving at their average rate and none are
+ * removed.
+ */
 function describeTimeLeft({ bytes, maxBytes, firstAtMs }: Fill): string {
   if (firstAtMs === undefined || bytes === 0) return '';
   const hours = Math.floor(((Date.now() - firstAtMs) * (maxBytes / bytes - 1)) / HOUR_MS);

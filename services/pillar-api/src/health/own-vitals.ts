@@ -29,7 +29,7 @@ function listNats(name: string, urls: string | undefined, caFile: string | undef
   return listServers(name, urls, 4222).map((server) => ({ ...server, greets: true }));
 }
 
-/** A `mongodb+srv` URL does not list its servers. */
+/** Lists the TLS servers in a MongoDB URL. It returns none for `mongodb+srv`, which doesn't name its servers. */
 function listMongodb(url: string, caFile: string | undefined): TlsServer[] {
   const [, hosts] = /^mongodb:\/\/([^/?]+)/u.exec(url) ?? [];
   const hasTls = caFile !== undefined || /[?&](?:tls|ssl)=true/iu.test(url);

@@ -63,7 +63,7 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
   };
 }
 
-/** While an inbox is unreachable, no event since the start of its subscription can be removed. */
+/** Assumes that an unreachable inbox still needs every event since its subscription began. */
 function unasked({ start }: Subscriber, reader: string): Reached {
   return { reader, handledUntil: () => start[SERVICE_EVENTS_STREAM].seq };
 }

@@ -33,7 +33,7 @@ export type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: Call };
 export type ScopePart = {
   clock: Clock;
   at: number;
-  /** The clock of the first preview, when this is a later part of one. */
+  /** The clock of the first preview. Undefined in the first part. */
   since: number | undefined;
   changes: ScopeChanges;
   /** The cursor for the next part, or null if this is the last. */
@@ -108,7 +108,8 @@ function cutAt(
 }
 
 /**
- * Compares the values. Unchanged pillars are dropped, and a secret that can no longer be decrypted becomes a conflict.
+ * Compares each pillar's past and current values. Unchanged pillars are dropped, and a secret that can no longer be
+ * decrypted becomes a conflict.
  */
 async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);

@@ -27,7 +27,7 @@ export type PartPlan = {
   next: Pick<PartStart, 'phase' | 'after'> | undefined;
 };
 
-/** The number of pillars whose versions are loaded per read, and per request. */
+/** Limits on the number of pillars whose versions are loaded in one store read and in one request. */
 const PILLARS_AT_ONCE = 250;
 const PILLARS_IN_PART = 10_000;
 

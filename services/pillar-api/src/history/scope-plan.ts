@@ -4,7 +4,6 @@ import { isGeneratedName } from '@colonnade/value/outline';
 
 export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_CONFLICTS)[number] };
 
-/** The changes that restore a scope. */
 export type ScopePlan = {
   /** Pillars that have since been deleted. `now` marks the deletion. */
   create: { past: VersionMark; now: VersionMark }[];
@@ -15,7 +14,7 @@ export type ScopePlan = {
 };
 
 /**
- * Returns the last tick at which the scope was as it was at a given clock or time (in epoch milliseconds).
+ * Resolves `at` to a tick. A time (in epoch milliseconds) becomes the last tick before the scope's next change.
  * @param marks every version of every pillar that was in the scope
  * @throws ColonnadeError `unprocessable` for a future moment | `conflict` if versions from that time were removed
  */

@@ -49,7 +49,6 @@ import { traceRequests } from './trace.ts';
 declare module 'fastify' {
   interface FastifyRequest {
     principal: Principal | undefined;
-    /** The reason that authentication failed. */
     denial: ColonnadeError | undefined;
     call: Call;
     startedMs: number;
@@ -322,7 +321,7 @@ function isForeignMethod(error: unknown, { is404 }: FastifyRequest): boolean {
   return is404 && fromHttpError(error).code === 'unsupported_media_type';
 }
 
-/** @returns the response body */
+/** Sets up the problem response for an error, and returns its body. */
 function answerError(
   { denials, events }: AppOptions,
   thrown: unknown,

@@ -144,7 +144,10 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
   };
 }
 
-/** Only successful requests count, because an operation that does not support dry runs rejects the field. */
+/**
+ * Whether the request was a dry run. Only successful requests count, because operations without dry runs reject the
+ * `dry_run` field.
+ */
 function isDryRun({ query, body }: FastifyRequest, reply: FastifyReply): boolean {
   const flagOf = (fields: unknown) => (fields as { dry_run?: unknown } | null | undefined)?.dry_run;
   const isAsked = flagOf(query) === 'true' || flagOf((body as ParsedBody | undefined)?.tree) === true;

@@ -4,9 +4,9 @@ import type { Events } from '../telemetry.ts';
 import { PROBLEMS } from './problem.ts';
 
 /**
- * Every denied request leaves a record in the AUDIT stream, and a full stream blocks all changes. Without a limit,
- * anyone who can reach the port or has a read-only token could freeze the estate. Denials are counted per source, which
- * is an anonymous caller's address or a token's user. Allowed requests are never limited here.
+ * Limits denied requests. Each one leaves a record in the AUDIT stream, and a full stream blocks all changes, so anyone
+ * who can reach the port or has a read-only token could otherwise freeze the estate. Denials are counted per source,
+ * which is an anonymous caller's address or a token's user. Allowed requests are never limited here.
  */
 export type DenialLimit = AsyncDisposable & {
   /**

@@ -1,6 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** The parsed If-Match and If-None-Match headers. */
 export type Conditions = { ifMatch: '*' | readonly string[] | undefined; ifNoneMatch: '*' | undefined };
 
 /**

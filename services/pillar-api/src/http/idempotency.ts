@@ -84,7 +84,7 @@ function mismatch(): ColonnadeError {
   return new ColonnadeError('idempotency_mismatch', why, { field: 'Idempotency-Key' });
 }
 
-/** Hashing gives the key a fixed length, and JSON keeps the boundaries between the parts unambiguous. */
+/** Hashes the parts of an idempotency key to a fixed length. JSON keeps the boundaries between them unambiguous. */
 function scopeOf(sub: string, route: string, key: string): string {
   return createHash('sha256')
     .update(JSON.stringify([sub, route, key]))

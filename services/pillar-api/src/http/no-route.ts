@@ -26,7 +26,7 @@ export function noRouteError(
 }
 
 /**
- * `GET /masters/` must not return the list, so that a script with an empty ID fails.
+ * Rejects a path such as `GET /masters/`, so that a script with an empty ID fails instead of getting the list.
  * @throws ColonnadeError `not_found`, pointing to the list route
  */
 export function refuseEmptyId(request: FastifyRequest): void {

@@ -74,7 +74,7 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
   };
 }
 
-/** Details may include a truncated name, which can end in half a surrogate pair. */
+/** Repairs the strings in an error's details, because a truncated name can end in half a surrogate pair. */
 function wellFormed(details: object): Problem['details'] {
   const repair = (value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value);
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, repair(value)]));

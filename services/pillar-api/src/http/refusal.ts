@@ -6,7 +6,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { ParsedBody } from './body.ts';
 import { fromHttpError } from './problem.ts';
 
-/** A request that was refused, either by its handler or before reaching it. */
+/** A request that was refused, either by its handler or before it got there. */
 export type Refusal = {
   principal: Principal;
   error: ColonnadeError;

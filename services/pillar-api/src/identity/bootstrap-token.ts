@@ -10,7 +10,6 @@ import { isRetired } from './retired-token.ts';
 
 type Parts = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
-  /** The path in BOOTSTRAP_TOKEN_FILE. */
   file: string | undefined;
   events: Pick<Events, 'bootstrapped'>;
 };

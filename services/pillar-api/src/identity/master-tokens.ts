@@ -4,7 +4,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Kms } from '../kms/kms.ts';
 
-/** A full year, because renewing a master's token takes an admin. */
+/** The default is a full year, because only an admin can renew a master's token. */
 const DEFAULT_LIFETIME_S = 365 * 86_400;
 const CLEANUP_BUDGET_MS = 2000;
 

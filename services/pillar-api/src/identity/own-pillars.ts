@@ -57,7 +57,9 @@ export async function readOwnPillars(
   return { items, ...(leftOut.length === 0 ? {} : { left_out: leftOut }), clock: snapshot.clock.tick };
 }
 
-/** Pillars are not merged for a workload, so it gets none that are hidden or refer to other pillars. */
+/**
+ * Whether a pillar is visible and has no references. A workload gets only these, because its pillars are not merged.
+ */
 function isSelfContained({ value }: PillarRecord): boolean {
   const outline = readOutline(value);
   return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);

@@ -7,15 +7,14 @@ import { isSignIn } from '../auth/api-token.ts';
 import { isRevocation } from '../auth/revocations.ts';
 
 /**
- * Records the retirement in a store that has no bootstrap token, for example because an admin deleted it. No real token
- * can have this ID.
+ * The ID of a placeholder record that marks the retirement if the store has no bootstrap token, for example because an
+ * admin deleted it. No real token can have this ID.
  */
 const MARK = 'retired.bootstrap';
 
 const isOfBootstrap = (token: ApiTokenRecord) =>
   token.sub === BOOTSTRAP_SUB && !isSignIn(token) && !isRevocation(token);
 
-/** Whether the record belongs to a retired bootstrap token. */
 export const isRetired = (token: ApiTokenRecord): boolean => isOfBootstrap(token) && token.hash === '';
 
 /**
@@ -48,7 +47,9 @@ export async function retireBootstrapTokens(
   return ids;
 }
 
-/** The audit records are written after the change, so that an audit outage cannot keep a retired token working. */
+/**
+ * Audits the retirement. This happens after the change, so that an audit outage cannot keep a retired token working.
+ */
 export async function recordRetired(auditor: Auditor, ids: readonly string[]): Promise<void> {
   for (const name of ids) {
     const span = auditor.begin({

@@ -112,10 +112,7 @@ export async function endSignIns(
     await kms.deleteReader(principal, own.id, call);
 }
 
-/**
- * Removes the records of expired sign-ins.
- * @throws ColonnadeError if the store fails
- */
+/** @throws ColonnadeError if the store fails */
 export async function sweepSignIns(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
 ): Promise<'more' | undefined> {
@@ -126,7 +123,7 @@ export async function sweepSignIns(
   return mutations.length === SWEPT ? 'more' : undefined;
 }
 
-/** Deletes the expired ones among some token records, as many as one write should take. */
+/** Builds the deletions for the expired tokens in a list, up to the limit for one write. */
 export function deletionsOfExpired(tokens: readonly ApiTokenRecord[], nowMs: number) {
   const expired = tokens.filter((token) => !isLive(token, nowMs)).slice(0, SWEPT);
   return expired.map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);

@@ -21,7 +21,6 @@ type Check = {
   check(message: z.output<typeof kmsCheck.request>, call: Call): Promise<z.output<typeof kmsCheck.response>>;
 };
 
-/** Converts a pillar's context to the form that crypto-kms expects. */
 export function toWire(context: PillarContext): OpenContext {
   const { tgtType, tgtId, pillarenv, name } = context;
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };

@@ -221,10 +221,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return (await askFor(by, kmsRotateKey, { name }, call)).version;
     },
     rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => ask(kmsRewrap, message, call),
-    /**
-     * @param message already includes its grant, because the caller does other work between signing the grant and
-     * making this call
-     */
+    /** @param message must include its grant, which the caller signs earlier */
     setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: Call) =>
       ask(kmsSetMinVersion, message, call),
     async destroyKey(by: Granter, asked: Ungranted<typeof kmsDestroyKey.request>, call: Call) {

@@ -49,10 +49,7 @@ async function countMinions(store: Estate['store']) {
   return { minions, masters: listOf(masters), collections: listOf(collections) };
 }
 
-/**
- * Counts the minions that a pillar reaches, and for how many of them a later scope replaces it instead of merging with
- * it.
- */
+/** Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely. */
 export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
   const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const scopesOf = createScopeFinder(asked, createCollectionTree(await store.listCollections()));
@@ -88,8 +85,8 @@ async function readByScope<T>(store: Estate['store'], name: string, pick: (pilla
 }
 
 /**
- * Returns a function that lists a minion's scopes in merge order. Minions with the same memberships share all scopes
- * but the last.
+ * Returns a function that lists a minion's scopes in merge order. The shared scopes are computed once for each distinct
+ * set of memberships.
  */
 function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: MinionRecord) => string[] {
   const byMemberships = new Map<string, readonly string[]>();

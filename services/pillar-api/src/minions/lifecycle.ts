@@ -66,7 +66,7 @@ function parametersOf({ master, id }: MinionRecord, facts: InventoryFacts | unde
   };
 }
 
-/** The hook's output is meant only for the user who asked for the deletion. */
+/** Builds the error for a refused deletion. The hook's output is meant only for the user who requested the deletion. */
 function refusalOf({ results, fault }: HookRun): ColonnadeError {
   const last = results.at(-1);
   if (last === undefined) {

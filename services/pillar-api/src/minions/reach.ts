@@ -45,7 +45,10 @@ function namedIn(pillarenv: string): TaskTargets['minions'] {
   return env.kind === 'minion' ? [{ master: env.master, id: env.minionId }] : [];
 }
 
-/** Every minion gets `base`. Other environments apply only to the masters that list them. */
+/**
+ * Pages through the minions that get a root pillar: all of them for `base`, or else those whose master lists the
+ * environment.
+ */
 async function readRoot(store: Store, pillarenv: string): Promise<Read> {
   const masters = await store.listMasters();
   const isFor = pillarenv === BASE_ENV ? () => true : ({ envs }: MasterRecord) => envs.includes(pillarenv);
@@ -106,7 +109,7 @@ function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   return (minion) => byStoreOrder(minion, at) > 0;
 }
 
-/** Both stores sort by UTF-8 bytes, which differs from JavaScript's string order. */
+/** Compares by UTF-8 bytes, as both stores do. JavaScript's string order is different. */
 function byStoreOrder(a: MinionKey, b: MinionKey): number {
   return compareBytes(a.master, b.master) || compareBytes(a.id, b.id);
 }

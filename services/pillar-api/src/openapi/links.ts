@@ -11,8 +11,8 @@ export function operationIdOf({ method, path }: Operation): string {
 }
 
 /**
- * Builds the OpenAPI links for an operation that returns a record. Each link points to an operation on that record, and
- * says where to get its IDs and If-Match header.
+ * Builds the OpenAPI links from an operation's response to the operations on the returned record. Each link says where
+ * to find the IDs and the If-Match value.
  */
 export function linksOf(source: Operation): Record<string, Link> {
   const record = recordOf(source);

@@ -28,7 +28,7 @@ export function authorityRoutes(parts: Parts): readonly Route[] {
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
       const step = await requireRotatable(parts, name, call);
-      // If the estate has no reviews, skip the write, so that a change in crypto-kms does not advance the clock.
+      // Skip the write if reviews are off, so that a change in crypto-kms does not advance the estate's clock.
       if (actor.way !== 'write' || (await estate.store.hasReviews())) {
         const scopes = await findScopesOfAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;

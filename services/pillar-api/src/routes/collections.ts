@@ -157,7 +157,8 @@ async function newCollection(
 }
 
 /**
- * Moving a collection to the top level takes it out of every scope, so it needs the permission for the whole estate.
+ * Checks the permission to move a collection. The top level is outside every scope, so moving there needs permission
+ * for the whole estate.
  */
 async function requireMove(principal: Principal, parentId: string | null | undefined): Promise<void> {
   if (parentId === undefined) return;

@@ -10,7 +10,7 @@ import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
 
-/** Passing a former place lets a merger explain even a minion that is not registered. */
+/** An empty `former` value, which lets a merger explain a minion that is not registered. */
 const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
 
 /**

@@ -32,7 +32,7 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
       const key = await readKey();
       findVersion(key, version);
       checkBarred(key, version);
-      // Sign the grant before the store closes any version, so that a caller who cannot sign one changes nothing.
+      // Sign the grant before the store bars any version, so that a caller who cannot sign one changes nothing.
       const asked = await principal.granted(kmsSetMinVersion, { name: key.name, version });
       const tell = () => kms.setMinVersion(asked, call);
       // No values are encrypted with a signing key, so the store is not involved.

@@ -69,8 +69,8 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /**
- * A minion that has already requested its pillar under the new name was registered there without any data. The move
- * replaces that record and the values generated for it.
+ * Checks the destination of a move. A minion that has already requested its pillar under the new name has an empty
+ * record there, which the move replaces along with its generated values.
  * @returns the record to replace, if there is one
  */
 async function checkDestination(
@@ -98,7 +98,8 @@ async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: Min
 }
 
 /**
- * Generated values whose recipe is gone are moved too if possible, but never block the move.
+ * Returns the pillars to move. Generated values whose recipe is gone are included if possible, but never block the
+ * move.
  * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction
  */
 async function pillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {

@@ -62,7 +62,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-/** An existing pillar needs If-Match. A deleted one needs If-None-Match: *. */
+/** Finds the pillar and checks the preconditions: If-Match if it exists, or If-None-Match: * if it was deleted. */
 async function findNow(estate: Estate, pid: string, conditions: Conditions): Promise<PillarRecord> {
   const pillar = await estate.store.getPillar(pid);
   if (pillar !== undefined) {
@@ -85,7 +85,8 @@ async function findNow(estate: Estate, pid: string, conditions: Conditions): Pro
 }
 
 /**
- * Only the seal and unseal routes can switch a pillar between secret and plain.
+ * Rejects a purged version, or one that would switch the pillar between secret and plain, which only `seal` and
+ * `unseal` may do.
  * @throws ColonnadeError `conflict`
  */
 function checkRestorable(version: PillarVersion, now: PillarRecord): void {

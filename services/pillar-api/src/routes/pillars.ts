@@ -285,8 +285,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       });
       return unseal({ ...input, permission: 'pillar:write' });
     }),
-    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route. As in Salt.Box, PUT
-    // refuses to change a secret.
+    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and its PUT, like
+    // ours, refuses to change a secret.
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {

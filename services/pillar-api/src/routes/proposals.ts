@@ -107,7 +107,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
-      // Show no changes for a stale proposal, because its records may have moved to where the caller cannot read them.
+      // Show no changes for a stale proposal, because its records may have moved somewhere that the caller cannot read.
       const mutations = planned.outcome?.mutations ?? [];
       const changes = await describeChanges(estate.store, mutations);
       const notes = readsAll(input.principal) ? await notesOnProposal(parts, mutations) : [];

@@ -4,7 +4,6 @@ import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** Lists the pillars that refer to a name. */
 export function referenceRoutes({ estate }: Parts): readonly Route[] {
   return [
     implement('GET /references', async ({ principal, permission, query }) => {

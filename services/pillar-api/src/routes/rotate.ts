@@ -15,7 +15,7 @@ import { pillarsOf } from './pillars.ts';
 
 type Input = InputOf<'POST /pillars/:pid/rotate'>;
 
-/** Rotating neither reveals nor moves a secret, so an editor may do it. */
+/** Routes that rotate generated values. Editors may use them, because rotating neither reveals nor moves a secret. */
 export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   const rotate = async (input: Input): Promise<Change> => {

@@ -27,7 +27,7 @@ import type { Parts } from './parts.ts';
 
 type Asked = z.output<typeof zScopeRestore>;
 
-/** A dry run must fit in one request, so it checks at most this many parts, and stops checking after this long. */
+/** Limits on the number of parts that a dry run checks and the time it spends, so that it fits in one request. */
 const CHECKED_PARTS = 25;
 const CHECK_MS = 5000;
 
@@ -71,8 +71,9 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
 type Clock = { incarnation: string; tick: number };
 
 /**
- * Previews the whole restore, so that it is refused before its first part is written. Conflicts are left to the answer.
- * @throws ColonnadeError as the restore would
+ * Previews the whole restore, so that a problem is caught before the first part is written. Conflicts are reported in
+ * the response instead of thrown.
+ * @throws ColonnadeError any error that the restore would throw
  */
 async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked, first: ScopePart) {
   const endMs = performance.now() + CHECK_MS;
@@ -80,7 +81,7 @@ async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked
   const { at } = first;
   // A pillar that frees a name early appears again in its own part.
   const byPid = new Map<string | undefined, Mutation>();
-  /** For each part, the mutations up to its end. */
+  /** The cumulative mutations after each part. */
   const states: Mutation[][] = [];
   for (let part = first; ; part = await loadPart(deps, { ...asked, at, cursor: part.next as string })) {
     const { changes } = part;
@@ -94,7 +95,7 @@ async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked
     if (part.next === null || states.length === CHECKED_PARTS) break;
     if (states.length > 1 && performance.now() > endMs) break;
   }
-  // The last state comes first. The others only matter if a reference or a schema depends on the pillars.
+  // Check the final state first. The intermediate ones matter only if a reference or a schema depends on the pillars.
   for (const [i, mutations] of [...states.splice(-1), ...states].entries()) {
     const { faults, effects } = await estate.preview({ door: 'pillar', actor, mutations });
     const refusal = faults.find(({ isRefused }) => isRefused);

@@ -66,7 +66,7 @@ function filterOf(body: PillarList): PillarFilter {
   }
   const all = ofMinion ? (['minion'] as const) : (['minion', 'root'] as const);
   const { minion_id: id, master } = body;
-  // The minion's own environment only narrows the search, and must not override an explicit `env`.
+  // An explicit `env` takes precedence over the minion's own environment, which only narrows the search.
   const pillarenv =
     body.env ?? (id === undefined || master === undefined ? undefined : minionEnv(id, master));
   return {

@@ -9,7 +9,6 @@ import { viewToken } from './views.ts';
 /** The polling interval to use if the issuer does not specify one (RFC 8628). */
 const DEVICE_INTERVAL_S = 5;
 
-/** Sign-in routes for people and CI jobs. */
 export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
   const { signInSettings: settings } = parts;
   const rates = createRateLimiter({ perMinute: LIMITS.signInsPerMinute, burst: LIMITS.signInsPerMinute });
@@ -63,7 +62,10 @@ function relyingPartyOf({ relyingParty }: Parts) {
   return relyingParty;
 }
 
-/** A CI job supplies its own token. A person's ID token is accepted only from the issuer, never from the caller. */
+/**
+ * Returns the token that proves the caller's identity. A CI job supplies its own, but a person's ID token is always
+ * fetched from the issuer.
+ */
 async function proofOf(parts: Parts, body: Decoded<'POST /sign-in', 'body'>) {
   const { token, callback_url, device_code = '', verifier = '' } = body;
   if (token !== undefined) return token;

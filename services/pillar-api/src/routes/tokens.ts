@@ -65,8 +65,8 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
 }
 
 /**
- * Sign-ins from an issuer are listed until they expire. Traded sign-ins are omitted, because they end with their API
- * token.
+ * Whether a token appears in the list. Sign-ins from an issuer appear until they expire. Those obtained with an API
+ * token are omitted, because they end with that token.
  */
 function isListed(token: ApiTokenRecord): boolean {
   if (!isSignIn(token)) return !isRevocation(token) && !isRetired(token);
@@ -149,8 +149,8 @@ async function deleteToken(
 }
 
 /**
- * Requires that the caller's own admin token survives, because only an admin can create another. It is the only token
- * that someone is known to hold: the response that carried any other may have been lost.
+ * Ensures that the caller's own admin token survives a deletion, because only an admin can create another. Other admin
+ * tokens don't count: the response that contained one may have been lost, so nobody may have it.
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
   if (principal.tokenId === undefined) {
@@ -167,8 +167,8 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
 }
 
 /**
- * A signed-in admin has no permanent token, so some other admin token must remain. Otherwise the next start would bring
- * back the bootstrap token.
+ * Ensures that some admin token remains when the caller is a signed-in admin, who has no permanent token. Otherwise the
+ * next start would bring back the bootstrap token.
  */
 async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
   const tokens = await estate.store.listTokens();

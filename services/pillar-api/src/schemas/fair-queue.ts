@@ -1,7 +1,6 @@
 /** The work queued for the schema thread, grouped by caller. */
 export type FairQueue<T> = {
   readonly length: number;
-  /** Returns the number of items that one caller has queued. */
   lengthOf(caller: string): number;
   add(caller: string, item: T): void;
   /** Takes the next item. Callers take turns, and each caller's items stay in order. */

@@ -67,8 +67,8 @@ export function hasAnySite(validator: Validator, location: string, name: string)
 }
 
 /**
- * Whether an instance with this property can be valid here, judging by the property alone. Every schema that always
- * applies must accept it, and so must at least one branch of each choice.
+ * Whether the schema at this location allows a property, ignoring the rest of the instance. Every schema that always
+ * applies must accept the property, and so must at least one branch of each choice.
  */
 export function canHave(validator: Validator, location: string, name: string, value: Value): boolean {
   const { index } = validator;
@@ -122,7 +122,7 @@ export function isBranchOf(validator: Validator, branch: string, defaults: Defau
   return [...defaults].every(([name, value]) => canHave(validator, condition, name, value));
 }
 
-/** Whether these values alone make the condition true, whatever else an instance holds. */
+/** Whether the defaults alone satisfy the condition, regardless of the instance's other properties. */
 function isSettled(validator: Validator, condition: string, defaults: Defaults): boolean {
   const schema = validator.index.at(condition);
   const properties = isObject(schema) ? own(schema, 'properties') : undefined;

@@ -30,7 +30,7 @@ export type Beside = {
   copies: { of: string; edits: Edits }[];
 };
 
-/** With more copies, the schema would be unreadable. */
+/** Any more copies would make the schema unreadable. */
 const MAX_COPIES = 50;
 
 /**
@@ -122,8 +122,8 @@ function placeInBranches(
 }
 
 /**
- * Handles a shared schema at `of`. Defaults for its unconditional properties go next to its use here, and the rest go
- * into a copy.
+ * Places defaults for the shared schema at `of`. Those for its unconditional properties go next to this reference to
+ * it, and the rest go into a copy.
  */
 function placeBeside(
   search: Search,

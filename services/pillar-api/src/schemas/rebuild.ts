@@ -93,7 +93,7 @@ function buildBeside(building: Building, { properties, copies }: Beside): Value[
   return [...added, objectOf({ properties: carriers })];
 }
 
-/** A copy omits definitions, because references still point to the originals. */
+/** Copies a schema without its definitions, because references still point to the originals. */
 function buildCopy(building: Building, of: string, edits: Edits): Value {
   const copy = build(building, of, edits, true);
   if (!isObject(copy)) return copy;

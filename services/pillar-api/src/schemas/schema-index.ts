@@ -12,7 +12,6 @@ import {
   SAME_SINGLES,
 } from './keywords.ts';
 
-/** An index of a schema's subschemas and the targets of its references. */
 export type SchemaIndex = {
   dialect: Dialect;
   at(location: string): Value | undefined;
@@ -151,7 +150,7 @@ export function sameInstance(index: SchemaIndex, location: string): string[] {
 
 const SAME = new Set<string>([...SAME_LISTS, ...SAME_SINGLES, ...SAME_MAPS]);
 
-/** A schema that refers back to itself on the same instance would never finish validating. */
+/** Rejects a schema that refers back to itself on the same instance, because validation would never finish. */
 function checkNoLoop(index: SchemaIndex): void {
   const done = new Set<string>();
   for (const start of index.locations) {

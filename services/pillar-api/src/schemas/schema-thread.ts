@@ -37,8 +37,8 @@ export class SchemaLimitError extends ColonnadeError {}
 const START_LIMIT_MS = 10_000;
 const MEMORY_MB = 128;
 /**
- * On a busy machine, a job may run for up to this multiple of its limit, which is still less than the next job may
- * wait.
+ * On a busy machine, a job's time limit can stretch by up to this factor. The result is still shorter than the queue's
+ * wait limit.
  */
 const MOST_STRETCH = 4;
 

@@ -78,7 +78,7 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
     try {
       return await thread.ask(job);
     } catch (thrown) {
-      // The thread is reusable only after an ordinary rejection.
+      // Reuse the thread only if it rejected the schema normally.
       if (!(thrown instanceof SchemaRefusal)) {
         const { end } = thread;
         thread = undefined;

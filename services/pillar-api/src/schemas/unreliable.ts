@@ -40,7 +40,7 @@ export function refuseUnreliable(index: SchemaIndex): void {
   }
 }
 
-/** A schema, and all schemas that it applies to the same value. */
+/** Returns a schema together with all the subschemas that it applies to the same value. */
 function appliedWith(index: SchemaIndex, start: string): ValueObject[] {
   const found = new Set([start]);
   for (const location of found) for (const next of sameInstance(index, location)) found.add(next);

@@ -67,7 +67,7 @@ export async function acceptEvent(
   }
 }
 
-/** In the CloudEvents JSON format, a null attribute counts as unset, but the data may be null. */
+/** Decodes an event. In the CloudEvents JSON format, a null attribute counts as unset, but the data may be null. */
 function decodeEvent(body: Value): SentEvent {
   if (!isMapping(body) || !('specversion' in body)) return decodeInput(zEventPublish, body);
   const hasBytes = typeof body.data_base64 === 'string';

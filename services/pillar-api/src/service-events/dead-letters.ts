@@ -73,7 +73,7 @@ function fieldsOf(body: Value): Readonly<Record<string, Value>> {
   return typeof body === 'object' && body !== null && !Array.isArray(body) ? body : {};
 }
 
-/** The data may hold a secret under any name, so only the envelope's string fields are kept. */
+/** Keeps only the envelope's string fields, because the data may hold a secret under any name. */
 function withoutData(body: Value): Record<string, string> {
   const fields = fieldsOf(body);
   return Object.fromEntries(

@@ -76,13 +76,13 @@ function mediaTypeOf(contentType: string | undefined): string {
   return contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 }
 
-/** Some SDKs send UTF-8 without percent-encoding, which Node.js decodes as Latin-1. */
+/** Recovers the UTF-8 that some SDKs send without percent-encoding, which Node.js decodes as Latin-1. */
 function fromLatin1(value: string): string {
   const bytes = Buffer.from(value, 'latin1');
   return isUtf8(bytes) ? bytes.toString() : value;
 }
 
-/** The value of a header may be a quoted string. */
+/** Removes the quotes and escapes from a header value, if it is a quoted string. */
 function unquote(value: string): string {
   return /^"((?:[^"\\]|\\.)*)"$/u.exec(value)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? value;
 }

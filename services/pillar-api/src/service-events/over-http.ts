@@ -55,7 +55,7 @@ export function publishRoute(parts: PublishParts): Route {
   };
 }
 
-/** A CloudEvent without its own trace context inherits the request's, even if tracing is off in this service. */
+/** Returns the request's trace context for a CloudEvent that has none, even if tracing is off in this service. */
 function traceOf(event: SentEvent, { traceparent, tracestate }: IncomingHttpHeaders): Record<string, string> {
   if (!('specversion' in event) || 'traceparent' in event) return {};
   if (typeof traceparent !== 'string' || !/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(traceparent))

@@ -4,7 +4,6 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import { marksSecrets } from './own-types.ts';
 
-/** The reason an event became a dead letter. */
 type Failure = { attempts?: number | undefined; reason?: string | undefined };
 
 /**

@@ -72,7 +72,9 @@ function nameTypes(service: ServiceRecord): string {
   return `Its types: ${types.slice(0, NAMED_TYPES).join(', ') || 'none'}${more}`;
 }
 
-/** An event that takes too long to validate is rejected permanently, because a retry would time out too. */
+/**
+ * Validates an event's data. An event that takes too long is rejected permanently, because a retry would time out too.
+ */
 async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, schema: Value, data: Value) {
   try {
     return await schemas.faultsOf(caller, schema, data);
@@ -109,7 +111,10 @@ export async function publishServiceEvent(
   });
 }
 
-/** Records which fields a CloudEvent omitted, so that none are added later. JSON data does get its content type. */
+/**
+ * Records whether a CloudEvent omitted `data` and `datacontenttype`, so that they are not added later. An event with
+ * JSON data always gets a content type.
+ */
 function unsetIn(event: SentEvent): Record<string, string> {
   if (!('specversion' in event) || event.data !== undefined) return {};
   return { [UNSET_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };

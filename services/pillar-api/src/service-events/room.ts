@@ -42,8 +42,8 @@ export type Room = {
 const TRIM_FROM = 0.65;
 const MEASURE_FROM = 0.7;
 /**
- * A service may use this multiple of the free space. That is 80% of the stream if it is alone, and never all that is
- * left.
+ * A service may use up to this multiple of the free space. On its own it can fill 80% of the stream, and it can never
+ * take all the remaining space.
  */
 const SHARE_OF_FREE = 4;
 /** The job checks again after this process has filled this fraction of the stream. */
@@ -94,7 +94,10 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   const refusal = (service: string) =>
     new NoRoom(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
 
-  /** @param afterMs rejecting early requires a round that began after this time and freed no space */
+  /**
+   * Waits until the stream has room for a service's event.
+   * @param afterMs give up early only if a round that began after this time freed no space
+   */
   const admit = async (service: string, bytes: number, call: Call, afterMs: number, mustLook: boolean) => {
     const hasLooked = () => look === undefined || look.atMs > afterMs;
     while (!fits(service, bytes) || (mustLook && !hasLooked())) {
@@ -186,7 +189,6 @@ function whoIsBehind(reader: Reader | undefined): string {
   return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
 }
 
-/** The stream has no room for an event of this service. */
 export class NoRoom extends ColonnadeError {
   constructor(service: string, why: string) {
     super(

@@ -153,8 +153,8 @@ function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
 }
 
 /**
- * Binds the key to this target, source, name and expiry, so that rewriting the stream cannot make it decrypt for any
- * other.
+ * Binds a file's key to its target, source, name and expiry, so that tampering with the stream cannot make the key
+ * decrypt for another file.
  */
 function keyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
   const bound = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));

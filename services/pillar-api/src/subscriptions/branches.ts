@@ -67,8 +67,8 @@ async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number]
 }
 
 /**
- * Returns the position that an event ends, if any. A deletion counts as part of the old position, and a move as part of
- * the new one.
+ * Returns the position in the tree that a collection leaves with this event, if any. A deletion happens in the old
+ * position, and a move in the new one.
  */
 function endedBy(type: string, data: Value, clock: number): Place[] {
   if (!ENDING.some((ending) => ending === type)) return [];

@@ -13,7 +13,7 @@ export type DeliveryParts = FeedParts &
 
 type ReadEnds = (source: Source) => Promise<StreamEnds>;
 
-/** All subscribers share one request for a stream's first and last sequence numbers for this long. */
+/** How long subscribers share one lookup of a stream's first and last sequence numbers. */
 const SHARE_ENDS_MS = 50;
 
 /** Disposing stops the job of every subscriber. */

@@ -26,7 +26,6 @@ export type FeedParts = BranchParts & {
   inboxEvents: number;
 };
 
-/** How many more events fit into an inbox. */
 export function roomIn(
   { events, dead, bytes }: Awaited<ReturnType<Inbox['readFill']>>,
   inboxEvents: number,
@@ -100,8 +99,8 @@ export async function openFeed(
       return false;
     if (!isReplaced && ends.lastSeq === position[source].seq) return false;
     const [fill, record] = await Promise.all([inbox.readFill(), store.getService(service)]);
-    // Read after the stream's end, so that events that follow a subscription change are filtered by the new
-    // subscription.
+    // Read the subscription after the stream's end position, so that events published after a subscription change are
+    // filtered by the new one.
     const latest = record && subscriberOf(record);
     if (latest?.id !== id || fill.incarnation !== incarnation) return false;
     const { wants } = latest;
@@ -112,7 +111,7 @@ export async function openFeed(
       return await advance(source, Math.max(0, ends.firstSeq - 1), ends.createdMs);
     }
     const room = roomIn(fill, inboxEvents);
-    // A lagging inbox must keep counting, or it would prevent the removal of other services' events.
+    // A lagging inbox must keep counting its events, or it would prevent other services' events from being removed.
     const hasCounted =
       (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, ends, wants));
     return room === 0 ? hasCounted : await copy(source, ends, wants, room);

@@ -24,7 +24,10 @@ export type Progress = { position: Position; backlog: Partial<Record<Source, Str
 /** Servers in a cluster may disagree by this much about when a stream was created. */
 export const DOUBT_MS = 2000;
 
-/** A position is valid only for the inbox that recorded it. Any other inbox is filled from the start. */
+/**
+ * Reads an inbox's progress. A position is valid only for the inbox that recorded it, so a new inbox is filled from the
+ * start.
+ */
 export async function readProgress(
   inbox: Inbox,
   { start }: Subscriber,

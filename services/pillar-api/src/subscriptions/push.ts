@@ -13,11 +13,16 @@ export type PushParts = {
   telemetry: DeliveryTelemetry;
 };
 
-/** How long one request waits for events. */
+/** How long one read from the inbox waits for events. */
 const TAKE_MS = 1000;
-/** Any open request may start a pause, so while there are some, the job polls for events without blocking. */
+/**
+ * How often to poll for events while webhook requests are in flight. The job cannot block then, because any response
+ * may start a pause.
+ */
 const BUSY_POLL_MS = 100;
-/** Half the shortest possible delay between attempts. */
+/**
+ * How often to extend the deadline of an event that is being posted. This is half the shortest delay between attempts.
+ */
 const PROLONG_MS = 500;
 /** The minimum interval between state writes, and the interval between reads during a pause. */
 const STATE_MS = 1000;

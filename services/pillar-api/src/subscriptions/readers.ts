@@ -36,7 +36,10 @@ async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise
   return subscription === subscriber.id ? await readProgress(inbox, subscriber, incarnation) : undefined;
 }
 
-/** Within the range that it has counted, a full inbox needs only the events of the services that it subscribes to. */
+/**
+ * Converts an inbox's progress to a `Reader`. In the range that a full inbox has counted, it needs only the events of
+ * the services it subscribes to.
+ */
 function readerOf(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,
   progress: Progress,

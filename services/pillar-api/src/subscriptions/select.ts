@@ -36,11 +36,11 @@ const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
 /** Events that change many pillars at once without an event for each. Subscribers to pillar events get these too. */
 const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
   'estate.imported': ['pillar.created', 'pillar.updated', 'pillar.deleted'],
-  // Only if the collection enters or leaves the subscriber's scope.
+  // This applies only if the collection enters or leaves the subscriber's scope.
   'collection.updated': ['pillar.created', 'pillar.deleted', 'pillar.moved'],
 };
 
-/** Whether a target is in the scope after an event, or else just before it. */
+/** Whether a target is in the subscriber's scope after an event or, with `before`, just before it. */
 type MaySee = (target: ScopeTarget, when?: 'before') => boolean;
 
 /** Whether the patterns match a message, or an event that it implies. A scope may still filter it out. */

@@ -6,7 +6,7 @@ import type { Subscriber } from './subscriber.ts';
 const WHY_CHARACTERS = 300;
 
 /**
- * Webhooks may only point to origins that the operator has allowed.
+ * Rejects a webhook unless the operator has allowed its origin.
  * @throws ColonnadeError `unprocessable`
  */
 export function checkWebhook(webhook: string, origins: readonly string[] = []): void {

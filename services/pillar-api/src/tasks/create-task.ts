@@ -72,8 +72,8 @@ export async function draftTask(
 }
 
 /**
- * The token delivered to the minions decrypts the task's secrets, so the task's creator needs the permission to reveal
- * them.
+ * Authorizes delivering a token to the task's minions. The token decrypts the task's secrets, so the creator must be
+ * allowed to reveal them.
  */
 async function permitDelivery(
   kms: Kms,
@@ -105,7 +105,7 @@ function draftOf(body: TaskCreate, id: string, nowMs: number): TaskDraft {
   };
 }
 
-/** IDs start with the time, so that lists are in order of creation. */
+/** Generates an ID that starts with the time, so that tasks sort in order of creation. */
 function newTaskId(nowMs: number): string {
   return `${nowMs.toString(16).padStart(12, '0')}-${randomBytes(10).toString('hex')}`;
 }

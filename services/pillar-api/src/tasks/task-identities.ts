@@ -49,7 +49,10 @@ function without({ code, message: detail }: ColonnadeError): Issued {
   return { identity: null, identity_refused: { code, detail } };
 }
 
-/** The identity decrypts all of the task's secrets, so it needs the same permission as any other token for the task. */
+/**
+ * Issues a task's identity. It decrypts all of the task's secrets, so it needs the same permission as any other token
+ * for the task.
+ */
 async function issueTo(
   kms: Pick<Kms, 'issueTask'>,
   principal: Principal,
@@ -78,7 +81,6 @@ export async function issueTaskToken(
   return viewIssued(await kms.issueTask(principal, { task: task.id, template: task.templateId }, call));
 }
 
-/** Formats a token issued by crypto-kms for an HTTP response. */
 export function viewIssued(issued: { token: string; jti: string; expires_at_ms: number }): IdentityToken {
   return { token: issued.token, jti: issued.jti, expires_at: viewTime(issued.expires_at_ms) };
 }

@@ -57,7 +57,7 @@ export function createTaskStates(options: TaskStatesOptions): TaskStates {
 type State = {
   /** The clock up to which everything has been written. Undefined until the first round completes. */
   since: { incarnation: string; tick: number } | undefined;
-  /** The exceptions: tasks up to that clock whose entries failed to write. */
+  /** The tasks up to that clock whose entries could not be written. */
   unwritten: readonly string[];
 };
 
@@ -78,13 +78,14 @@ type Attempts = {
   /** The tasks whose entries could not be written, each with its error. */
   failed: ReadonlyMap<string, unknown>;
   /**
-   * @throws on the second failure in a row, which suggests that the bus is down and every further attempt would also
-   * wait for it
+   * Runs one write, and records its failure.
+   * @throws on the second failure in a row, since the bus is probably down and each further write would also have to
+   * time out
    */
   run(id: string, write: () => Promise<void>): Promise<void>;
 };
 
-/** A failed entry is left for the next round and does not block the others. */
+/** Tracks failed writes, which are left for the next round so that they don't block the others. */
 function createAttempts(): Attempts {
   const failed = new Map<string, unknown>();
   let hasJustFailed = false;

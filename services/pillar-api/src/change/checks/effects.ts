@@ -24,7 +24,7 @@ export type EffectParts = {
   clock: KnownClock;
 };
 
-/** `clock` is read before anything that the comparison reads. */
+/** The result of comparing minions. `clock` is read before any of the compared data. */
 type Compared = {
   effects: Effects | undefined;
   faults: Fault[];
@@ -54,7 +54,8 @@ export async function compareMinions(
   let dependencies: Dependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
     return { effects: undefined, faults: [], clock, dependencies };
-  // The pass is too slow to repeat because of a stale clock, so read the current one, then recheck what can be skipped.
+  // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
+  // checks are needed.
   clock = await parts.clock.read();
   firstBroken ||= await mayBreakReferences();
   checksSchemas ||= await mayBreakSchemas();
@@ -117,7 +118,10 @@ function mayChangeScopes(mutation: Mutation): boolean {
   return mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled';
 }
 
-/** An update affects scopes only if it changes a collection's parent or a master's environments. */
+/**
+ * Whether a mutation may change minions' scopes. Updating a collection or master does so only if its parent or
+ * environments change.
+ */
 async function changesScopes(store: Store, mutation: Mutation): Promise<boolean> {
   if (mutation.kind === 'collection.put')
     return (await store.getCollection(mutation.record.id))?.parentId !== mutation.record.parentId;
@@ -126,7 +130,7 @@ async function changesScopes(store: Store, mutation: Mutation): Promise<boolean>
   return true;
 }
 
-/** Ignores per-minion generated values. */
+/** Whether a mutation changes a pillar that a user wrote, as opposed to a per-minion generated value. */
 function changesWrittenPillar(mutation: Mutation): boolean {
   const value = newValueOf(mutation);
   if (hasOutline(value) && !hasWrittenOutline(value)) return false;

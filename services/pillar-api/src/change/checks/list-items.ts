@@ -1,4 +1,4 @@
-// List items have no keys, so the check on a secret's location has to recognize them by their content.
+// List items have no keys, so they are matched by content when checking whether a secret has moved.
 import { canonicalText, isMapping, type Value } from '@colonnade/value';
 import { memberOf, type Tag, tagOf } from '@colonnade/value/outline';
 
@@ -25,7 +25,7 @@ export function pairItems(before: readonly Value[], after: readonly Value[]): (n
   });
 }
 
-/** Whether an edit has made an item with a secret more like one of the `others` than like its former self. */
+/** Whether an edited item that holds a secret now resembles one of the `others` more than its previous version. */
 function imitates(item: Fields, former: Fields, others: readonly Fields[]): boolean {
   if (item.secrets.length === 0) return false;
   const own = likeness(item, former);
@@ -33,7 +33,10 @@ function imitates(item: Fields, former: Fields, others: readonly Fields[]): bool
   return others.some((other) => likeness(item, other) > Math.max(own, likeness(former, other)));
 }
 
-/** Compares plain fields, except where either item has a secret. Items overlap if one has all the fields of the other. */
+/**
+ * Compares two items' plain fields, skipping paths where either has a secret. They overlap if one has all the fields of
+ * the other.
+ */
 function likeness(a: Fields, b: Fields): number {
   const outside = ({ plain }: Fields, { secrets }: Fields) =>
     [...plain].filter(([path]) => !secrets.some((secret) => path.startsWith(secret)));

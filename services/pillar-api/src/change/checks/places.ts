@@ -58,13 +58,14 @@ export async function requirePlaces(
   const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
   for (const found of markers.filter((one) => !isSameMarker(findEarlier(one), one))) {
     if (isSecretReference(found)) await requireTargets(parts, principal, found);
-    // `requireFields` has checked where a restored recipe comes from.
+    // `requireFields` has already checked the original location of a restored recipe.
     else if (found.tag === '!generate' && (isMoved || !isRestored)) requireRecipe(principal, found);
   }
 }
 
 /**
- * No permission is needed for a field that the change itself supplies, or for one that returns to its last location.
+ * Requires `secret:reveal` for each secret field that moves. A field needs no permission if the change supplies its
+ * value, or if it returns to its last location.
  */
 async function requireFields(
   { store }: PlaceParts,
@@ -135,7 +136,7 @@ function isSecretReference({ tag }: FoundMarker): boolean {
   return tag === '!secret-ref' || tag === '!secret-text';
 }
 
-/** A secret reference counts as moving every secret it can reach, through any chain and in any scope. */
+/** Requires `secret:reveal` for every secret that a secret reference can reach, through any chain and in any scope. */
 async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: FoundMarker) {
   const isDenied = (name: string) =>
     name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
@@ -180,7 +181,7 @@ function requireRecipe(principal: Principal, { path, marker }: FoundMarker): voi
   const { type, every } = recipeOf(marker);
   if (type === 'certificate')
     throw forbidden(`for the whole estate, to write the certificate at ${showPath(path)}`);
-  // Each rotation adds a version, an event and a hook run for every minion.
+  // Frequent rotation is costly: each one adds a version, an event and a hook run for every minion.
   if (durationMs(String(every)) < HOUR_MS)
     throw forbidden(`for the whole estate, to rotate ${showPath(path)} more often than once an hour`);
 }

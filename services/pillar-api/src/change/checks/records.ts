@@ -33,8 +33,8 @@ export async function checkPillar(
 }
 
 /**
- * Finds the first invalid pillar in a proposal. Its technique may have changed since, or an earlier release may have
- * stored the proposal.
+ * Finds the first invalid pillar in a proposal. A pillar can be invalid because its technique has changed since, or
+ * because an earlier release stored the proposal.
  */
 export async function findInvalid(
   parts: RecordParts,
@@ -69,7 +69,10 @@ async function checkValidity(
   if (mayDefinePolicy(door, change)) await checkDefinition({ store: estate, schemas, caller }, after);
 }
 
-/** Pillars that predate policies may have a name that policies use. They can still be edited, restored and imported. */
+/**
+ * Whether to validate a pillar as a policy definition. Pillars that predate policies may use the same names, and can
+ * still be edited, restored and imported.
+ */
 function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange): boolean {
   if (after === undefined || hasOutline(after.value)) return false;
   const isNewName = before?.name !== after.name;
@@ -79,9 +82,9 @@ function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange
 }
 
 /**
- * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
- * on that collection. A moved or renamed minion counts as new, and joins all of its collections again. A rule can
- * select any minion, so it needs permission for the whole estate.
+ * Checks the permissions for membership changes. Members receive a collection's pillars, including its secrets, so
+ * explicitly joining or leaving one needs permission on that collection. A moved or renamed minion counts as new, and
+ * joins all of its collections again. A rule can select any minion, so it needs permission for the whole estate.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireMemberships(

@@ -40,7 +40,7 @@ export function createEventStream(maxBytes: number): EventStream {
   };
 }
 
-/** Formats `<incarnation>.<tick>`, so that a client cannot resume from a position before a restore. */
+/** Formats an event ID as `<incarnation>.<tick>`, so that a client cannot resume from a position before a restore. */
 export function writeEventId({ incarnation, tick }: Clock): string {
   return `${incarnation}.${tick}`;
 }

@@ -21,7 +21,7 @@ export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
   return truthOf(rule, candidate) === true;
 }
 
-/** Undefined means unknown: the answer depends on an inventory that the minion has not sent. */
+/** Evaluates a rule. Returns undefined if the result depends on an inventory that the minion has not sent. */
 function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefined {
   if ('all' in rule) return combine(rule.all, false, candidate);
   if ('any' in rule) return combine(rule.any, true, candidate);

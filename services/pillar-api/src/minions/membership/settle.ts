@@ -26,7 +26,7 @@ type Store = Pick<
 type Ruling = { rules: readonly { id: string; rule: CollectionRule }[]; mark: string };
 type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collections: readonly string[] };
 
-/** A retry is needed only when a concurrent change gets in between. */
+/** The maximum number of attempts when concurrent changes keep interfering. */
 const TRIES = 20;
 
 /** Returns the rule-based memberships that a minion would have besides its explicit ones, sorted by ID. */
@@ -38,7 +38,7 @@ export async function findRuled(
   return besides(named, heldBy(candidate, await readRules(store)));
 }
 
-/** Explicit memberships take priority, and rule-based ones fill the remaining slots. */
+/** Returns the rule-based memberships that fit within a minion's limit after its explicit ones. */
 function besides(named: readonly string[], held: readonly string[]): string[] {
   const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
   return held.filter((id) => !named.includes(id)).slice(0, room);
@@ -174,7 +174,7 @@ async function write(estate: Estate, changes: readonly Change[], by: string): Pr
   }
 }
 
-/** Whether the error could mean a write used stale data: a changed or deleted minion, or a deleted collection. */
+/** Whether a write may have failed because a minion or collection was changed or deleted after it was read. */
 export function isOutdated(thrown: unknown): boolean {
   return (
     thrown instanceof ColonnadeError &&

@@ -46,7 +46,10 @@ export function fillMade(outline: Value, markers: readonly ValueObject[], made: 
   });
 }
 
-/** Renewal time is randomized to spread out certificates that were issued together. */
+/**
+ * Returns a certificate's renewal and expiration times. Renewal is randomized to spread out certificates that were
+ * issued together.
+ */
 function lifeOf(current: Value, nowMs: number): Record<string, string> {
   if (!isMapping(current) || typeof current.cert !== 'string') return {};
   const end = new X509Certificate(current.cert).validToDate;

@@ -85,7 +85,10 @@ export function checkSent(sent: Value): void {
     throw invalidOutline('the key "$enc" marks a sealed value, and is not allowed in an outline');
 }
 
-/** Resolves an empty `!secret` to the stored field. In a list, the position doesn't identify which secret is meant. */
+/**
+ * Resolves an empty `!secret` to the stored field. This is not allowed in a list, where a position doesn't identify a
+ * secret.
+ */
 function keptField(found: FoundMarker, was: FoundMarker | undefined): Value {
   if (found.path.some((step) => typeof step === 'number'))
     throw refuse(

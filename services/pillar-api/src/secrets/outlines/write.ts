@@ -19,7 +19,7 @@ import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutli
 type Stored = { value: Value; isSecret: boolean };
 
 export type OutlineWrite = Stored & {
-  /** Whether a new secret field was plain in the last version, so that the history's values must be purged. */
+  /** Whether the history's values must be purged, because a new secret field was plain in the previous version. */
   purgesHistory: boolean;
 };
 
@@ -115,7 +115,10 @@ function scalarsOf(outline: Value): string[] {
   return isMarker(outline) ? [] : Object.values(outline).flatMap(scalarsOf);
 }
 
-/** Compares as text, because YAML's `!secret 1234` is a string while the plain field was a number. */
+/**
+ * Converts a scalar to text for comparison, because `!secret 1234` is a string in YAML even if the plain field was a
+ * number.
+ */
 function textOf(scalar: Value): string {
   return typeof scalar === 'string' ? scalar : canonicalText(scalar);
 }

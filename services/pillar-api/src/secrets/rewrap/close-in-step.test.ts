@@ -55,7 +55,7 @@ describe('barring key versions in the store and the KMS', () => {
       await assert.rejects(closeInStep(store, read, 3, fails(code)), { code, message: /try again/u });
       assert.deepEqual(await closed(), ['k1', 'k2']);
     }
-    // The KMS had not barred them, and the user goes back to the old minimum.
+    // The KMS never barred the versions, so the user can go back to the old minimum.
     await closeInStep(store, read, 2, async () => {});
     assert.deepEqual(await closed(), ['k1']);
   });

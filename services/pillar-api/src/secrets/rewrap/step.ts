@@ -52,7 +52,8 @@ export async function rewrapRows(
 }
 
 /**
- * If a value fails to decrypt after rewrapping but its stored form decrypts, then the rewrap is at fault.
+ * Checks the stored form of values that failed to decrypt after rewrapping. If the stored form decrypts, the rewrap is
+ * at fault.
  * @throws ColonnadeError `kms_unavailable`
  */
 async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], call: Call): Promise<void> {

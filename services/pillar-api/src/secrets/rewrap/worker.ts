@@ -19,7 +19,7 @@ import { rewrapAll } from './run.ts';
 export type RewrapSettings = {
   /** The maximum number of values to rewrap per second. */
   perSecond: number;
-  /** The interval between searches for values to rewrap. With 0, rewrapping runs only on request. */
+  /** The interval between searches for values to rewrap. If it is 0, rewrapping runs only on request. */
   runMs: number;
 };
 
@@ -62,7 +62,6 @@ type Deps = {
   kms: Pick<Kms, 'rewrap' | 'check' | 'listKeys'>;
   auditor: Auditor;
   events: Pick<Events, 'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapLeft' | 'keysReopened'>;
-  /** Wakes the job. */
   wake(): void;
 };
 
@@ -114,7 +113,10 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   };
 }
 
-/** Closes the barred versions again, because a restored store does not know about those barred after its backup. */
+/**
+ * Marks the barred key versions in the store again, because a restored store is missing any that were barred after its
+ * backup.
+ */
 async function closeBarred(key: Key, { store, events }: Pick<Deps, 'store' | 'events'>): Promise<void> {
   const barred = barredKids(key);
   const closed = await store.readClosedKids();
