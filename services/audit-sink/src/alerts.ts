@@ -15,13 +15,16 @@ const BUDGET_MS = 2000;
 
 export type Alerts = {
   raise(alert: AuditAlertKind, backend: string, details: Value): void;
-  /** Publishes the alerts that the stream does not have yet. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Publishes the alerts that are not in the stream yet.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   publish(): Promise<void>;
 };
 
 /**
- * Keeps each alert until the stream has it. An alert has the same message ID every time and on every replica, so the
- * stream stores it only once within its two-minute duplicate window.
+ * Queues each alert until the stream has stored it. An alert has the same message ID on every attempt and every
+ * replica, so the stream drops any repeats within its two-minute duplicate window.
  * @param wake wakes the job that calls `publish`
  */
 export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void): Alerts {

@@ -12,7 +12,7 @@ type BacklogLimits = {
 
 const ALERT_AT = 0.7;
 const CALM_AT = 0.6;
-/** This fraction of the limit must accumulate between two skips. */
+/** The minimum distance between two skips, as a fraction of the limit. */
 const SKIP_STEP = 0.1;
 const SKIP_STEP_MIN = 10;
 /** A full stream rejects new records, so the replica reports that it is not ready before that happens. */
@@ -29,9 +29,9 @@ export type BacklogWatch = {
 };
 
 /**
- * The stream drops a record on its own once both backends have acknowledged it. The watch only measures the backlog,
- * raises an alert at 70% of a limit, and makes the webhook skip ahead at the limit, because room for new records
- * matters more.
+ * Measures the webhook's backlog and raises an alert at 70% of a limit. At the limit, it makes the webhook skip ahead,
+ * because room for new records matters more. It never removes records: the stream drops them once both backends have
+ * acknowledged them.
  */
 export function createBacklogWatch(
   bus: Bus,
@@ -77,13 +77,13 @@ function fillOf({ stream }: ConsumerState): number {
 }
 
 /**
- * Returns the webhook's backlog as a fraction of its limit. Bytes count only if the webhook alone needs them, because
- * skipping frees nothing that the file still needs.
+ * Returns the webhook's backlog as a fraction of its limit. Only messages that the file has already consumed count
+ * toward the byte limit, because skipping the others would free no space.
  */
 export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits: BacklogLimits): number {
   const byEvents = webhook.waiting / limits.maxEvents;
-  // One replica may hold old messages while others have skipped later ones, so the count can't be derived from sequence
-  // numbers.
+  // Use the message count rather than the range of sequence numbers, because one replica may still hold old messages
+  // after others have skipped later ones.
   const held = Math.max(1, webhook.stream.messages);
   const alone = Math.max(0, webhook.waiting - fileWaiting);
   const byBytes = (fillOf(webhook) * Math.min(1, alone / held)) / limits.maxShare;
@@ -99,7 +99,7 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
 export function nextSkip(skipped: number, webhook: ConsumerState, limits: BacklogLimits): number | undefined {
   const target = skipTarget(webhook, limits);
   const step = Math.max(SKIP_STEP_MIN, Math.ceil(Math.min(webhook.waiting, limits.maxEvents) * SKIP_STEP));
-  // If the stream ends before the last skip, it was recreated.
+  // If the stream's last sequence number is below the previous skip, the stream was recreated.
   const near = target < skipped + step && webhook.stream.lastSeq >= skipped;
   return skipped > 0 && near ? undefined : target;
 }

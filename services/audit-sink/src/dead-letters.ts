@@ -27,8 +27,8 @@ export type PublishDeadLetter = (
     reason: DeadLetterReason;
     detail: string;
     /**
-     * The creation time of AUDIT. Together with the sequence number, it gives a dead letter the same ID on every
-     * attempt.
+     * The creation time of the AUDIT stream. Combined with the sequence number, it gives a dead letter the same ID on
+     * every attempt.
      */
     stream: string;
     /** The event's index within its message. */
@@ -39,10 +39,10 @@ export type PublishDeadLetter = (
 const BUDGET_MS = 5000;
 
 /**
- * Stores a dead letter with as much of its payload as fits. Every attempt uses the same message ID, because a process
- * that dies before acknowledging will store it again.
- * @param of the backend that could not accept it
- * @throws ColonnadeError `bus_unavailable` if it was not stored
+ * Stores a dead letter with as much of its payload as fits. The message ID is the same on every attempt, because the
+ * letter is stored again if the process dies before acknowledging the original.
+ * @param of the backend that could not accept the message
+ * @throws ColonnadeError `bus_unavailable` if the letter was not stored
  */
 export async function storeDeadLetter(
   bus: Pick<Bus, 'publishDurable'>,

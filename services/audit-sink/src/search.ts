@@ -23,7 +23,7 @@ import { excludesRoutine, isFinished, isRoutine, notesOf, revealedBy, summarise 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchAnswer = ReturnType<typeof auditSearch.response.parse>;
 
-/** About 20 MB. A file has at most one stretch for each notable record, plus one. */
+/** About 20 MB of cache. A file has at most one more stretch than it has notable records. */
 const MAX_STRETCHES = 40_000;
 
 /** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
@@ -34,7 +34,6 @@ export function createKnownStretches(): KnownStretches {
   });
 }
 
-/** Answers pillar-api's searches of the log file. */
 export function searchRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
   known: KnownStretches,

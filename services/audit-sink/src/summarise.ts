@@ -16,7 +16,7 @@ const FINISHED: ReadonlySet<string> = new Set(['ResponseComplete', 'Panic']);
 const WRITES: ReadonlySet<string> = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
 const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal']);
 
-/** Whether the event is the last of its request. A search finds only these. */
+/** Whether this is the final event for its request. Searches return only final events. */
 export function isFinished({ stage }: ParsedEvent): boolean {
   return FINISHED.has(stage);
 }
@@ -37,7 +37,7 @@ export function excludesRoutine(kind: string | undefined, resource: string | und
 /** Summarizes an event. Records also come from Kubernetes, so no field is assumed to have the right type. */
 export function summarise(event: ParsedEvent): AuditEntry {
   const { objectRef: object } = event;
-  // The ID of a newly created object appears only in the response.
+  // The ID of a newly created object appears only in the response's location.
   const created = unescapePath(textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '');
   return {
     audit_id: textOf(event, 'auditID'),

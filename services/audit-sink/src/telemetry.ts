@@ -1,9 +1,7 @@
 import { AUDIT_BACKENDS, type ColonnadeError, GAP_REASONS, type Gap } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 
-/**
- * The events that an operator may want to see. Each has one function that writes its log line and updates its metric.
- */
+/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 const OUTCOMES = ['taken', 'again', 'filtered', 'dead'] as const;
@@ -13,7 +11,10 @@ type Outcome = (typeof OUTCOMES)[number];
 /** Codes whose counters start at zero. Other codes appear when they first occur. */
 const CODES = ['unavailable', 'bus_unavailable', 'internal'] as const;
 
-/** Seconds between the stream's acknowledgement and the backend's. A webhook may be hours behind. */
+/**
+ * Buckets for the time in seconds between storing a record and a backend's acknowledgement. A webhook may be hours
+ * behind.
+ */
 const DELAY_BUCKETS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 30, 120, 600, 3600, 86_400];
 const SIZE_BUCKETS = [1, 4, 16, 64, 256, 400, 1024, 4096];
 
@@ -59,7 +60,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'code',
   ]);
   return {
-    /** Counters for alerts start at zero, because a series that begins at 1 shows no increase. */
+    /** Initializes the counters that alerts depend on, because a series that begins at 1 shows no increase. */
     beginsAtZero(backends: readonly string[]) {
       for (const backend of AUDIT_BACKENDS.filter((name) => backends.includes(name))) {
         for (const outcome of OUTCOMES) counted.inc({ backend, outcome }, 0);

@@ -51,14 +51,16 @@ export type FlowSink = PreparedSink & {
   service: ServiceProcess;
   webhook: Awaited<ReturnType<typeof startWebhook>>;
   /**
-   * Waits until all these records have reached the file and the webhook, then asserts that each is in the file once and
-   * that the chain is intact.
-   * @param putBack restores files that were taken from the log, and may be called repeatedly
+   * Waits until these records have reached the file and the webhook, then asserts that each appears in the file once
+   * and that the chain is intact.
+   * @param putBack restores log files that the test moved or deleted. It may be called repeatedly
    */
   expectAll(wanted: readonly string[], putBack?: () => Promise<void>): Promise<void>;
 };
 
-/** Starts a sink in its own process on a real bus. It writes to a webhook and to a rotated, compressed file. */
+/**
+ * Starts a sink in its own process on a real bus. It writes to a webhook and to a log that is rotated and compressed.
+ */
 export async function startFlowSink(changes: Record<string, string> = {}): Promise<FlowSink> {
   const stack = new AsyncDisposableStack();
   const sink = stack.use(

@@ -1,2 +1,2 @@
-// Runs the commands on a terminal. The long test runs them in a pipe.
+// Runs the commands in a terminal. The long test runs them with piped output.
 import './ingest.kube.long.test.ts';

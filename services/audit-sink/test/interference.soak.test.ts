@@ -21,11 +21,17 @@ describe('while records flow', () => {
   });
   after(() => sink?.[Symbol.asyncDispose]());
 
-  /** The logs that were moved or deleted, by inode: either the new path or the contents. */
+  /**
+   * The logs that were moved or deleted, keyed by inode. The value is a moved log's new path, or a deleted log's
+   * contents.
+   */
   const taken = new Map<string, string | Buffer>();
   const kept = new AsyncDisposableStack();
   after(() => kept.disposeAsync());
-  /** Restores each log under its journal's new name, without any lines past the journal, which are in the next file. */
+  /**
+   * Puts each missing log back next to its journal. Lines past the end of the journal are cut, because the next file
+   * has them.
+   */
   const putBack = async () => {
     const names = namesOf(sink.logPath);
     for (const { stamp, log, gz, journal } of await names.list()) {
@@ -36,7 +42,7 @@ describe('while records flow', () => {
       if (what === undefined) continue;
       const bytes = typeof what === 'string' ? await readFile(what) : what;
       const end = parseRecord(records.at(-1) ?? '')?.end ?? 0;
-      // Write a draft first, because the sink would compress a half-written file.
+      // Write to a temporary file first, or the sink could compress the log while it is half written.
       const draft = path.join(sink.dir, 'put-back');
       await writeFile(draft, bytes.subarray(0, end));
       await rename(draft, names.rotatedAt(stamp));
@@ -69,8 +75,8 @@ describe('while records flow', () => {
   });
 
   /**
-   * Pauses the sink while deleting the log, because a rotation between `open` and `rm` would delete a file that has no
-   * copy.
+   * Pauses the sink and deletes the log. Without the pause, a rotation between `open` and `rm` would make us delete a
+   * file that we have no copy of.
    */
   async function deleteLog(): Promise<true> {
     await sink.service.kill('SIGSTOP');
@@ -131,7 +137,7 @@ describe('while records flow', () => {
 });
 
 test('while records flow, the disk is full for a while', { skip: skipWithoutMount() }, async () => {
-  // Larger than the flow can fill even on a slow machine, so that only the filler fills the disk.
+  // The disk is too large for the records to fill, even on a slow machine, so only the filler file can do that.
   await using disk = await smallDisk(192);
   const filler = path.join(disk.path, 'filler');
   await writeFile(filler, Buffer.alloc(186 * 1024 * 1024));

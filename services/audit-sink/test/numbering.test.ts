@@ -10,7 +10,7 @@ import { type PreparedSink, prepareSink, publishMany, readIds, readLines, readSt
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
 
-/** Tests what the file records when the stream's numbering does not continue from its own. */
+/** Tests what the log records when the stream's sequence numbers don't continue where the log left off. */
 describe('stream sequence numbers', () => {
   let sink: PreparedSink;
   before(async () => {

@@ -10,7 +10,7 @@ import { eventOf, type PreparedSink, prepareSink, publish, readLines } from './s
 const LIMIT = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;
 
-/** Two processes share a consumer and a directory. One gives up on a dead webhook much sooner than the other. */
+/** Two processes share a consumer and a directory. `hasty` gives up on a dead webhook much sooner than `patient`. */
 let sink: PreparedSink;
 let webhook: Awaited<ReturnType<typeof startWebhook>>;
 let hasty: ServiceProcess;
@@ -39,7 +39,7 @@ before(async () => {
         },
       }),
     );
-  // Store these before the replica starts, so that it takes full lists: one to send and one to follow.
+  // Store these before the replica starts, so that it pulls full batches: one to send now and one to send next.
   await store('early', 3 * BATCH);
   await replica('patient', '100000');
   await waitFor('it to hold two lists', async () => (await consumer()).num_ack_pending === 2 * BATCH, LIMIT);
@@ -83,7 +83,8 @@ test('every record is either skipped by one replica or held by the other, exactl
   await hasty.kill('SIGKILL');
   await store('meanwhile', 600);
   await hasty.restart();
-  // The killed replica may have held 400 messages while skipping. Gap records wait too, and 40 trigger the next skip.
+  // Allow for the 400 messages that the killed replica may have held, and for 40 more, which is the minimum between
+  // skips.
   await waitFor('little to wait again', async () => (await waiting()) <= 400 + 4 * BATCH + 40, LIMIT);
   const before = (await consumer()).delivered.consumer_seq;
   await store('quiet', 20);
@@ -103,7 +104,8 @@ test('every record is either skipped by one replica or held by the other, exactl
   assert.ok(found.length > 0);
   for (const [i, gap] of found.entries()) {
     assert.equal(gap.count, gap.to - gap.from + 1);
-    // A kill between writing a gap record and acknowledging its messages causes them to be reported again.
+    // If a replica is killed after writing a gap record but before acknowledging the messages, the gap is reported
+    // twice.
     if (gap.from < (seqs.get('meanwhile-0') ?? 0)) continue;
     assert.ok(gap.from > (found[i - 1]?.to ?? 0), 'a record is given up twice');
   }

@@ -61,7 +61,7 @@ describe('a webhook that stays dead', () => {
     assert.ok(sink.logLines.some((line) => line.includes('the backlog is near its limit')));
     await webhook.start();
     await waitFor('the newest', () => webhook.ids().includes('event-999'), LIMIT);
-    // If the webhook stays dead longer, a gap record may itself be skipped, and another one then covers it.
+    // During a long outage, a gap record may itself be skipped, in which case a later gap record covers it.
     await waitFor(
       'a gap record at the webhook',
       () => webhook.ids().some((id) => id.startsWith('gap-')),
@@ -105,7 +105,7 @@ describe('a webhook that stays dead', () => {
     const wanted: string[] = [];
     for (let i = 0; i < 40; i += 1) {
       wanted.push(...(await publishMany(sink.publisher, `part-${i}`, 100, 'x'.repeat(2500))));
-      // The spare room in the stream is for a backlog that grows between two measurements.
+      // Wait for room, because the stream's headroom only covers what the backlog gains between two measurements.
       await waitFor('room', async () => (await fill(sink)) < 0.6, LIMIT);
     }
     assert.equal((await fetch(`${running.url}/readyz`)).status, 200);

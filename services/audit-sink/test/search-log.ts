@@ -10,7 +10,7 @@ import { createKnownStretches } from '../src/search.ts';
 
 const REVEAL = { verb: 'create', objectRef: { resource: 'pillars', subresource: 'reveal' } };
 
-/** How each kind of event differs from a read. */
+/** The fields in which each kind of event differs from a plain read. */
 export const SORTS = {
   read: {},
   change: { verb: 'update' },
@@ -79,7 +79,7 @@ export async function openSearchedLog() {
     names,
     known,
     lastSeq: () => writer.point().seq,
-    /** Writes one batch. An inner list is one message. */
+    /** Writes one batch. A nested array becomes a single message. */
     async write(sorts: readonly (Sort | Sort[])[], filter?: EventFilter) {
       const point = writer.point();
       const batch = sorts.map((sort, i) => deliveryOf(point.seq + 1 + i, sort));

@@ -27,11 +27,11 @@ async function readPages(log: SearchedLog, request: SearchRequest, known?: Known
     );
     pages.push(page);
   }
-  // Where a search stops before `since` depends on its blocks, and so do the events that it passes on the way.
+  // With `since`, the number of events scanned depends on block boundaries, so compare only the items and the cursor.
   return request.since === undefined ? pages : pages.map(({ items, next }) => ({ items, next }));
 }
 
-/** Searches with each cache, in few pages and in many, and compares the results with a full scan. */
+/** Runs the search with each cache and with small and large pages, and compares the results with a full scan. */
 async function assertAsPlainScan(log: SearchedLog, request: SearchRequest, memories: KnownStretches[]) {
   const plain = await readPages(log, request);
   for (const known of memories) {
@@ -68,7 +68,7 @@ async function pickPlainFile(log: SearchedLog, share: number): Promise<string> {
   return files[Math.floor(share * files.length)]?.log ?? log.file;
 }
 
-/** Things that can happen to the files. `share`, from 0 to 1, selects the file and the position in it. */
+/** Ways to tamper with the files. `share`, from 0 to 1, selects the file and the position in it. */
 const MISHAPS = {
   rotated: (log) => log.rotate(),
   async compressed(log) {
@@ -190,7 +190,8 @@ test('the first search of a running audit-sink does not verify the reads that it
   const search = (request: SearchRequest) => sink.publisher.request(auditSearch, request, startCall(10_000));
   const all = { kind: 'read', limit: 100 } as const;
   await waitFor('the reads', async () => (await search(all)).items.length === 50);
-  // The writer notes a batch only after syncing it, so write another batch to be sure that it has.
+  // The writer updates the cache only after syncing a batch, so write another batch to be sure that the first is
+  // cached.
   await publishMany(sink.publisher, 'later', 1);
   await waitFor('the later read', async () => (await search(all)).items.length === 51);
   await writeFile(sink.logPath, (await readFile(sink.logPath, 'utf8')).replace('alice', 'carol'));

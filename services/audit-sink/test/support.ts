@@ -46,7 +46,6 @@ export async function prepareSink(options: RealBusOptions = {}) {
     logPath,
     env,
     logLines,
-    /** A publisher such as pillar-api. */
     publisher: await bus.as('pillar-api'),
     deadLetters: async () => (await readStream(bus, AUDIT_DEAD_STREAM)).map((m) => decode(zDeadLetter, m)),
     anchors: async () => (await readStream(bus, AUDIT_ANCHOR_STREAM)).map((m) => decode(zAuditAnchor, m)),

@@ -15,7 +15,7 @@ import type { MasterTokens } from './master-tokens.ts';
 import type { SignIns } from './sign-ins.ts';
 import type { Revocations } from './spent-tokens.ts';
 
-/** The maximum lifetime of an identity, and so how long a revoked jti must be remembered. */
+/** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
 const LONGEST_LIFE_S = 366 * 86_400 + 60;
 
 /** How far ahead pillar-api's clock may be when it gives a token the maximum lifetime. */
@@ -46,7 +46,6 @@ export function identityRoutes(
   ];
 }
 
-/** Routes for the registry of grant keys. */
 export function readerRoutes(
   readers: Readers,
   signIns: SignIns,

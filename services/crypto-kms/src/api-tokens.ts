@@ -29,7 +29,7 @@ const zReader = z.strictObject({
   expires_at_ms: int({ min: 0 }).nullable(),
   origin: z.enum(['bootstrap', 'api']),
   /**
-   * Set when an admin deletes the bootstrap token, which the next start would otherwise register again. Other tokens
+   * Set when an admin deletes the bootstrap token, so that it isn't registered again on the next start. Other tokens
    * are simply removed.
    */
   deleted: z.boolean(),

@@ -87,7 +87,7 @@ export async function audited<T>(
 }
 
 /**
- * Authenticates the caller, and records a refusal as anonymous before the caller sees it.
+ * Authenticates the caller. A failure is audited under an anonymous user before it is thrown.
  * @throws whatever `verify` threw, or ColonnadeError `bus_unavailable` if the record can't be stored
  */
 export async function auditedVerify<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {

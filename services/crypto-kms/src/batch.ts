@@ -13,7 +13,7 @@ export type ItemResult<R> =
   | { ok: true; result: R }
   | { ok: false; error: { code: ErrorCode; message: string } };
 
-/** How long a batch may hold the event loop before yielding. */
+/** How long a batch may block the event loop before yielding. */
 const SLICE_MS = 5;
 
 /**
@@ -51,7 +51,6 @@ function asItemError(thrown: unknown): ItemResult<never> {
   return { ok: false, error: { code, message } };
 }
 
-/** Counts a batch's items by outcome, which is `ok` or an error code. */
 export function countOutcomes(results: readonly ItemResult<unknown>[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const result of results) {
@@ -61,7 +60,6 @@ export function countOutcomes(results: readonly ItemResult<unknown>[]): Map<stri
   return counts;
 }
 
-/** Formats the outcome counts as audit annotations. */
 export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Record<string, string> {
   const entries = [...countOutcomes(results)].map(([code, count]) => [
     `colonnade/items-${code}`,

@@ -38,7 +38,7 @@ async function makeBundle(
   try {
     await deps.tokens.verify(token, master);
     checkBatchBytes(items);
-    // Use a separate limit from merges, or the first merge would count twice.
+    // Use a separate rate limit for bundles, or the first merge would be counted twice.
     checkRate(deps.limit, `bundles of ${master}`, items.length);
     const opened = await answerEach(items, call, ({ context, enc }) => {
       checkMergeScope(context, master, minion_id);

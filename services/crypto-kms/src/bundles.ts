@@ -4,8 +4,8 @@ import { encrypt, type Keys, NONCE_BYTES } from '@colonnade/keyring';
 import { canonicalBytes, type Value } from '@colonnade/value';
 
 /**
- * Derives a bundle's key. It is the same on every replica, and becomes unavailable along with the key version that
- * encrypts the bundle's secrets.
+ * Derives a bundle's key from the key version that encrypts its secrets. Every replica derives the same key, and none
+ * can once that version is unavailable.
  * @throws ColonnadeError `kid_unknown`
  */
 export function bundleKey(
@@ -19,7 +19,7 @@ export function bundleKey(
 }
 
 /**
- * Encrypts these items' values together as one bundle.
+ * Encrypts the items' values together as one bundle.
  * @param items must all have been decrypted already, which proves that they are well formed
  * @throws ColonnadeError `bad_request` if they span several scopes or key versions
  */
@@ -44,7 +44,7 @@ export function sealBundle(
   const label = { ...place, secrets: items.length, id: randomUUID() };
   const [key, nonce, plaintext] = [bundleKey(keys, label), randomBytes(NONCE_BYTES), canonicalBytes(values)];
   try {
-    // Twelve bytes of base64 need no padding, so the two strings can be concatenated.
+    // Twelve bytes encode to base64 without padding, so the two strings can be concatenated.
     return { label, sealed_b64: nonce.toString('base64') + encrypt(key, nonce, '', plaintext) };
   } finally {
     key.fill(0);

@@ -19,9 +19,7 @@ import {
   zUserSub,
 } from '@colonnade/contracts';
 
-/**
- * Builds a context's data AAD in Salt.Box's format. Use it only on contexts that have passed one of the checks below.
- */
+/** Builds the AAD for a context's data, in Salt.Box's format. The context must have passed one of the checks below. */
 export function aadOf(context: OpenContext): string {
   return pillarAad({
     tgtType: context.tgt_type,
@@ -46,8 +44,8 @@ export function checkSealContext(context: OpenContext): void {
 }
 
 /**
- * Accepts any context that a record could have been encrypted under. Older records may use a different form of tgt_id,
- * but their kind of pillarenv still matches their tgt_type.
+ * Accepts any context that a record could have been encrypted under. Older records may format tgt_id differently, but
+ * their pillarenv must still be of the kind that matches their tgt_type.
  * @throws ColonnadeError `bad_request`
  */
 export function checkOpenContext(context: OpenContext): void {

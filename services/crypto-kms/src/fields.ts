@@ -8,8 +8,8 @@ import type { Generate, GeneratedValue } from './generate/recipes.ts';
 
 /**
  * Picks the named secret fields from a decrypted `$enc`.
- * @throws ColonnadeError `value_invalid` if a field is missing, or if the value is a whole secret, whose keys callers
- * must not be able to probe
+ * @throws ColonnadeError `value_invalid` if a field is missing, or if the whole value is a secret, because callers must
+ * not be able to probe its keys
  */
 export function pickFields(plaintext: Value, ids: readonly string[]): ValueObject {
   const isFields = isMapping(plaintext) && Object.keys(plaintext).every((key) => FIELD_ID.test(key));

@@ -220,7 +220,7 @@ test('a scoped token reveals only within its scopes, and a refusal does not use 
   ]);
   const at = async (place: RevealPlace) => outcome(await sign(scoped), 'reveal', RES, [place]);
   assert.equal(await at({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
-  // The collection tree is only known to the estate.
+  // This service doesn't know the collection tree, so any collection is allowed.
   assert.equal(await at({ tgt_type: 'collection', name: 'any' }), 'good for sam');
   const refused = /^forbidden: .*not allowed to reveal this target or name/u;
   for (const place of [

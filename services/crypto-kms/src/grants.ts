@@ -109,8 +109,8 @@ function isOwnSignOut({ isSignIn, token_id }: Holder, resource: string): boolean
 }
 
 /**
- * pillar-api checks this too, but repeating it here means that pillar-api's credential alone can't bypass a token's
- * roles.
+ * Checks that the token may reveal secrets in these places. pillar-api checks this too, but repeating the check here
+ * keeps someone with only pillar-api's credential from bypassing a token's roles.
  */
 function checkReveals(reader: Holder, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
@@ -141,7 +141,8 @@ async function verifySignature(readers: Holders, grant: string, nowS: number) {
   });
   const claims = zGrantClaims.safeParse(payload);
   if (!claims.success || reader === undefined) throw refuse('has a wrong or missing claim');
-  // Older versions of pillar-api read the clock twice, so `exp` can be a second late. `maxTokenAge` still applies.
+  // Older versions of pillar-api read the clock separately for `iat` and `exp`, so allow one extra second.
+  // `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
     throw refuse(`is valid for longer than ${GRANT_LIFETIME_S} s`);
   return { reader: reader as Holder, claims: claims.data };
@@ -160,8 +161,8 @@ function refuse(why: string): ColonnadeError {
 export type RevealPlace = { tgt_type: TgtType; name?: string };
 
 /**
- * Whether a token with these scopes may reveal at a place. This service doesn't know the collection tree, so it treats
- * a collection scope as covering every collection, and pillar-api narrows that down.
+ * Whether a token with these scopes may reveal secrets at the given place. This service doesn't know the collection
+ * tree, so a collection scope covers every collection here, and pillar-api does the exact check.
  * @param scopes undefined if the token is unrestricted
  */
 function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {

@@ -7,7 +7,8 @@ import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /**
- * The jobs that every replica runs. None needs a lease, because the state rejects the second of two competing changes.
+ * The jobs that every replica runs. They need no lease, because if two replicas make competing changes, the state
+ * rejects the second.
  */
 export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) {
   return {

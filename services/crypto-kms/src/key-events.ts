@@ -27,9 +27,9 @@ type Options = {
 };
 
 /**
- * Publishes an event for every change to a key, whichever replica made it. Changes never wait for their events. The
- * state records what has been published, so an event that NATS didn't accept is retried, even after a restart.
- * @returns a function that publishes any new events, to run as a job round
+ * Publishes an event for every change to a key, no matter which replica made it. A change never waits for its event.
+ * Published events are tracked in the state, so an event that NATS didn't accept is retried, even after a restart.
+ * @returns a function that publishes any new events, for a job to call
  * @throws ColonnadeError `misconfigured` if the published state cannot be read
  */
 export async function openKeyEvents(
@@ -59,14 +59,17 @@ export async function openKeyEvents(
   };
 }
 
-/** Allows duplicates, because another replica may have published the event, or an acknowledgment may have been lost. */
+/**
+ * Treats a duplicate as success, because another replica may have published the event, or an acknowledgment may have
+ * been lost.
+ */
 async function publish(bus: Options['bus'], event: CloudEvent): Promise<void> {
   const payload = encode(zCloudEvent, event);
   const message = { subject: subjectOfEvent(event), msgId: eventMsgId(event), payload };
   await bus.publishDurable({ ...message, allowDuplicate: true }, startCall(BUDGET_MS));
 }
 
-/** A version's phases, in order. The only step back is from destroyed to retired. */
+/** A version's phases, in order. A version can only move forward, except from destroyed back to retired. */
 const PHASES = ['prepublished', 'active', 'retired', 'destroyed', 'erased'] as const;
 type VersionEventType = Exclude<KeyEventType, 'key.barred' | 'key.unbarred'>;
 type Phase = (typeof PHASES)[number];
@@ -100,8 +103,9 @@ type PublishedVersion = PublishedKey['versions'][number];
 type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
 
 /**
- * Returns a key's events since its last published state, along with the new state. An event has the same ID on every
- * replica and every retry. A key with no published state has no events, and its current state becomes the baseline.
+ * Returns a key's events since its last published state, along with the new state. Event IDs are the same on every
+ * replica and every retry. The first time a key is seen, there are no events and its current state becomes the
+ * baseline.
  */
 export function eventsSince(
   published: PublishedKey | undefined,
@@ -146,7 +150,10 @@ function stepsOf(was: PublishedVersion | undefined, is: PublishedVersion): Versi
   return isTakenBack ? ['key.undestroyed', ...reached] : reached;
 }
 
-/** A replica with a slow clock must not retract what another replica has published. */
+/**
+ * Whether this replica's view of a version is older than the published one. A replica with a slow clock must not undo
+ * what another has published.
+ */
 function isBehind(was: PublishedVersion | undefined, is: PublishedVersion): was is PublishedVersion {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   return was !== undefined && !isTakenBack && placeOf(is.phase) < placeOf(was.phase);
@@ -170,7 +177,8 @@ function versionEvent(
     'key.activated': active_from_ms,
     'key.retired': Math.min(nowMs, ...later.map((one) => one.active_from_ms)),
     'key.destroyed': destroyed_at_ms,
-    // Only the keyring's change log has the exact time, but it was before the version was destroyed again.
+    // The exact time of the restore is only in the keyring's change log, so use the time of the next destruction as an
+    // upper bound.
     'key.undestroyed': destroyed_at_ms,
     'key.erased': erase_after_ms,
   };
@@ -210,7 +218,7 @@ function minVersionEvent(
   });
 }
 
-/** Tells a recreated keyring from the original, since both start with the same version numbers. */
+/** Distinguishes a recreated keyring from the original, since both start with the same version numbers. */
 function incarnationOf([first]: readonly KeyVersion[]): string {
   return String(first?.created_at_ms ?? 0);
 }

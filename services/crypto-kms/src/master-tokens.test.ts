@@ -59,7 +59,7 @@ function sign(over: { claims?: JWTPayload; header?: object; key?: KeyObject } = 
 const b64 = (data: object | string) =>
   Buffer.from(typeof data === 'string' ? data : JSON.stringify(data)).toString('base64url');
 
-/** Signs tokens that the library would refuse to. */
+/** Signs tokens that the library would refuse to sign. */
 function signByHand(header: object): string {
   const head = `${b64({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...header })}.${b64(claims())}`;
   return `${head}.${signBytes(null, Buffer.from(head), keys.active.privateKey).toString('base64url')}`;

@@ -4,7 +4,7 @@ import fastq from 'fastq';
 
 type Publish = () => Promise<void>;
 
-/** Queues the audit records of replies that don't wait for their record to be stored. */
+/** Queues audit records so that replies don't have to wait for them to be stored. */
 export type RecordQueue = AsyncDisposable & {
   /**
    * Queues a record. If the buffer is full, this waits for room until the caller's deadline.
@@ -19,14 +19,14 @@ export type QueueWatcher = {
   recordsPending(count: number): void;
   /** Reports the number of records dropped at shutdown. */
   recordsLost(count: number): void;
-  /** Reports a record that retries can't help, because it can't be encoded or isn't one of ours. */
+  /** Reports a record that can never be stored, because it can't be encoded or isn't one of ours. */
   recordUnstorable(error: ColonnadeError): void;
 };
 
 const PUBLISHERS = 32;
 /**
- * How long disposal waits for the remaining records. A process has ten seconds to stop, and its other parts need the
- * rest.
+ * How long disposal waits for the remaining records. The process has ten seconds to stop, and the rest of the shutdown
+ * needs most of that.
  */
 const FLUSH_MS = 4000;
 const TOO_SLOW = 'crypto-kms cannot store its audit records fast enough: try again later';

@@ -149,7 +149,7 @@ function checkPlain(value: Value): void {
   }
 }
 
-/** How many of a batch's moves are listed in its audit record. */
+/** The maximum number of moves listed in a batch's audit record. */
 const RECORDED_PLACES = 5;
 
 /**

@@ -48,8 +48,8 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
 }
 
 /**
- * pillar-api has already passed the same check, so tell the caller that the problem is this service's network or
- * settings file.
+ * Attributes an error to crypto-kms. pillar-api has already passed the same check, so the problem must be this
+ * service's network or settings file.
  */
 function blameThisService(cause: unknown): never {
   if (!(cause instanceof ColonnadeError) || !['unavailable', 'conflict'].includes(cause.code)) throw cause;

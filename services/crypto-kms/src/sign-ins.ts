@@ -29,7 +29,7 @@ type SignIn = z.output<typeof zSignIn>;
  * their extra fields.
  */
 export type SignIns = {
-  /** Returns the holder of a sign-in, unless it has been ended. */
+  /** Returns the holder of a sign-in, or undefined if there is none or it has been ended. */
   find(tokenId: string): Promise<Holder | undefined>;
   /**
    * Adds a sign-in and removes expired ones.
@@ -75,7 +75,7 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignI
       const signIn = await readLive(tokenId);
       if (signIn === undefined) return false;
       if (signIn.kind !== 'person' && signIn.sub !== ROOT_KEY_SUB) return await state.remove(fileOf(tokenId));
-      // Keep the entry until it expires, or its proof could be used again.
+      // Keep the entry until it expires, or the proof used to sign in could be replayed.
       await state.replace(fileOf(tokenId), zSignIn, { ...signIn, ended: true });
       return true;
     },

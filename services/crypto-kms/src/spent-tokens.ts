@@ -6,7 +6,6 @@ import { ColonnadeError, int, KMS_USED_KEEP_MS, KMS_USED_PREFIX } from '@colonna
 import { listStateDir, openStateDir, removeExpired, type State, stateFault } from '@colonnade/keyring';
 import { z } from 'zod';
 
-/** The list of revoked tokens. */
 export type Revocations = {
   /** Once this returns, the revocation is durable and visible to every process. Revoking twice is not an error. */
   revoke(jti: string, untilS: number): Promise<void>;
@@ -19,7 +18,7 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
 
 /**
  * Stores one file per revoked token, `revoked/<jti>`. With no shared list to rewrite or reload, processes can't undo
- * each other's changes or fall out of sync. A file is removed once its token must have expired.
+ * each other's changes or fall out of sync. A file is removed once its token is sure to have expired.
  */
 export async function openRevocations(state: State, nowS: () => number): Promise<Revocations> {
   const dir = 'revoked';

@@ -4,7 +4,7 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 import { countOutcomes, type ItemResult } from './batch.ts';
 import { PREPUBLISH_LEAST_S } from './config.ts';
 
-/** One function for each event that an operator may want to see, which writes its log line and updates its metric. */
+/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {

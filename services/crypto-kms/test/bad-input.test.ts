@@ -193,7 +193,7 @@ describe('other endpoints', () => {
 test('does no work after the time budget runs out', async () => {
   const value = '"'.padEnd(100_000, 'x');
   const items = Array(25).fill(`{"context":${context},"value":${value}"}`).join();
-  // The bus drops it before the batch begins.
+  // The deadline has already passed, so the bus drops the request before the batch starts.
   assert.equal((await ask(api, kmsSeal.subject, sealOf(items), '1')).code, 'unavailable');
 });
 

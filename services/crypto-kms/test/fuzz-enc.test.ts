@@ -23,7 +23,7 @@ const OTHER = 'minion:web2:minion_id:web2;master:m1:db.password';
 const SECRET = 'correct horse battery staple';
 
 const seal = (keys: Keys, aad: string, value: string): Value => encodeTree(zEnc, sealValue(keys, aad, value));
-/** The values that decrypt here, with their plaintext. One other value was encrypted for a different context. */
+/** The values that decrypt here, with their plaintext. The one value left out was encrypted for a different context. */
 const good = [
   { sealed: seal(KEYS, AAD, SECRET), plain: SECRET },
   { sealed: seal(KEYS, AAD, 'another'), plain: 'another' },

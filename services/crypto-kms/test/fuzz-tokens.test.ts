@@ -40,7 +40,7 @@ const signByHand = (header: object, payload: string, sign: (data: Buffer) => Uin
   return `${head}.${Buffer.from(sign(Buffer.from(head))).toString('base64url')}`;
 };
 
-/** Generates claims in which one is changed or duplicated, both as JSON text and in parsed form. */
+/** Generates claim sets with one claim changed or duplicated, as both JSON text and parsed values. */
 function changedClaims(claims: Readonly<Record<string, unknown>>) {
   const name = fc.constantFrom(...Object.keys(claims), 'extra', '__proto__', 'constructor');
   const near = fc.constantFrom<unknown>(

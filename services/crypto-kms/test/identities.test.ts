@@ -29,7 +29,7 @@ let merger: Bus;
 before(async () => {
   kms = await prepareKms();
   ({ url } = await kms.start());
-  // A second replica on the same state: every request below may reach either.
+  // Start a second replica on the same state, so the requests below may reach either one.
   await kms.start();
   api = await kms.bus.as('pillar-api');
   merger = await kms.bus.as('pillar-merger');

@@ -58,7 +58,7 @@ const short = ({ type, data }: CloudEvent) => {
 const told = async () => (await stored()).map(({ event }) => short(event));
 const untilTold = (what: string) => waitFor(what, async () => (await told()).includes(what), LIMIT);
 
-/** A replica logs an event only after it has recorded it as published. */
+/** Waits for an event's log line, which a replica writes only after marking the event as published. */
 const untilKept = (type: string) =>
   waitFor(type, () => kms.logLines.some((l) => l.includes('key event published') && l.includes(type)));
 

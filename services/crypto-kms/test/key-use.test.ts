@@ -9,7 +9,8 @@ import { call, prepareKms } from './support.ts';
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
 /**
- * Just over the first block that a replica claims, so the first block doesn't trigger the warning and the second does.
+ * Just above the size of the first block of uses that a replica claims, so that only the second block triggers the
+ * warning.
  */
 const WARN_AT = USES_PER_BYTE + 1;
 const BATCH = 100;

@@ -97,9 +97,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     oldRoot: world.oldRoot === '' ? undefined : rootKey(world.oldRoot),
   });
 
-  /**
-   * Checks that on each replica every usable version decrypts, and that the active version is the one that encrypts.
-   */
+  /** Checks that every replica can decrypt with each usable version, and encrypts with the active one. */
   async function checkReplicas(rings: readonly Keyring[], { sealed }: World, what: string): Promise<void> {
     for (const ring of rings) {
       await ring.prepare(1);
@@ -129,7 +127,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     const what = `${one.name}, killed ${when} change ${step}`;
     const stateDir = path.join(dir.path, `run-${runs}`);
     if (one.name !== 'first') await cp(world.stateDir, stateDir, { recursive: true });
-    // The other replica, which was already running. If the root key changes, it keeps using the keys it has.
+    // A second replica that was already running. If the root key changes, it keeps using the keys that it has loaded.
     const beside =
       one.name === 'first'
         ? undefined

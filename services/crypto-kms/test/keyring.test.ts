@@ -87,7 +87,7 @@ test('adopts the configured KEK as version 1, and both replicas decrypt its valu
   assert.equal(made.version.state, 'prepublished');
   await rejects(rotate(), 'conflict');
   releaseClock();
-  // The replicas take turns answering, so whichever one encrypts with the new key, the other must decrypt.
+  // The replicas take turns answering, so a value that one encrypts with the new key is decrypted by the other.
   const sealed = await waitFor('the new key to seal', async () => {
     const enc = await seal();
     return enc.$enc.kid === 'pillars-v2' ? enc : undefined;

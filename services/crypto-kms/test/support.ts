@@ -26,7 +26,6 @@ import { createKms, readKmsConfig } from '../src/index.ts';
 export const KEK_B64 = randomBytes(32).toString('base64');
 export const call = (budgetMs = 5000) => startCall(budgetMs);
 
-/** Asserts that a request fails with this error code. */
 export async function rejects(work: Promise<unknown>, code: string): Promise<void> {
   await assert.rejects(work, (thrown: unknown) => {
     assert.ok(thrown instanceof ColonnadeError, String(thrown));

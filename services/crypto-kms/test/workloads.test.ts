@@ -273,7 +273,7 @@ test('rotates the key by age, publishes it before it signs, and keeps accepting 
     const lookedAtMs = performance.now();
     for (const one of await published()) seen.add(one);
     const kid = kidOf(await renew());
-    // A key is published only seconds before it signs, so a slow check proves nothing.
+    // A key is published only seconds before it starts signing, so ignore any check that took too long.
     if (!seen.has(kid ?? '') && performance.now() - lookedAtMs < 500) unseen.push(kid);
     return kid !== kidOf(first);
   });

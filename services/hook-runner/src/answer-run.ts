@@ -5,7 +5,7 @@ import type { Runner } from './runner.ts';
 
 type Request = z.output<typeof hooksRun.request>;
 
-/** The most characters of a hook's output that are returned to the caller. */
+/** The maximum number of characters of hook output returned to the caller. */
 const MESSAGE_CHARACTERS = 1024;
 
 /**

@@ -21,7 +21,7 @@ import {
 import { isVariableName } from './run/environment.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from './run/list-hooks.ts';
 
-/** EVENTS can redeliver an event for as long as it keeps it, so runs must be remembered at least that long. */
+/** The EVENTS stream can redeliver any event that it still holds, so runs must be remembered for at least this long. */
 const EVENTS_KEEP_DAYS = 7;
 
 const variableName = withRule(

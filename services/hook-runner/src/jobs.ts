@@ -20,8 +20,8 @@ import type { Telemetry } from './telemetry.ts';
 const LONGEST_SPACING_MS = 200;
 
 /**
- * The job that every process runs. Each round waits to become the leader, and lasts until leadership is lost. The jobs
- * for the lease are in `lead/`.
+ * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
+ * leadership. The jobs that maintain the lease are in `lead/`.
  */
 export function leadJob(parts: LeadParts): Job {
   return {
@@ -50,7 +50,7 @@ export function leaderJobs(parts: LeaderParts) {
   const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
-  /** A NATS consumer runs as one long round, and handles its own batch retries. */
+  /** A NATS consumer runs as one long round, and retries failed batches on its own. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadFailed,

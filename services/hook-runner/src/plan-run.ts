@@ -26,7 +26,7 @@ export type PlannedRun = {
   subject: string;
   /** The ID that an outside service gave the event. */
   eventId?: string;
-  /** The minion that the event is about. The runner derives some parameters from it. */
+  /** The minion that the event is about. Some hook parameters are derived from it. */
   minion?: { master: string; id: string };
   parameters: Readonly<Record<string, string>>;
   /** A rejected inventory, which the hooks receive as a file. */
@@ -64,17 +64,17 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
 const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
 
 /**
- * A shortcut for pillar events, which are the most common. The subject alone identifies their hooks, and `planRun` has
- * no other work to do for them.
+ * Finds the hooks for a pillar event from its subject alone. These are the most common events, and this saves calling
+ * `planRun` on them.
  */
 export function hooksOfSubject(subject: string): HookEventName | undefined {
   return subject.startsWith(PILLAR_SUBJECTS) ? OWN_HOOKS.pillar : undefined;
 }
 
 /**
- * NATS grants permissions by subject, so a user that can only publish key events must not be able to forge a minion
- * deletion.
- * @throws ColonnadeError `bad_request` if the event's type does not match its subject
+ * Checks that an event's type matches its subject. NATS grants permissions by subject, so without this check a user who
+ * can only publish key events could forge a minion deletion.
+ * @throws ColonnadeError `bad_request` if they don't match
  */
 export function checkSubject(event: CloudEvent, subject: string): void {
   if (subjectOfEvent(event) === subject) return;
@@ -92,7 +92,7 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
   const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters(event);
   const whole = orderedText(readStoredEvent(payload) ?? {});
   const parts = partsOfJson(whole);
-  // A service's events stay in order if they have the same subject, or if they have none.
+  // Events from one service stay in order if they share a subject or have no subject.
   const subject = `${event.source}/${event.subject}`;
   return {
     id: `event:${eventMsgId(event)}`,

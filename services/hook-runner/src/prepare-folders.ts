@@ -27,8 +27,8 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
 }
 
 /**
- * Copies to a temporary folder first. Otherwise an interrupted copy would count as an existing folder, even though it
- * might lack the shipped hook.
+ * Copies a shipped folder by way of a temporary one. Otherwise an interrupted copy would look like an existing folder,
+ * even though it might lack the shipped hook.
  * @returns false if another runner created the folder in the meantime
  */
 async function copyWhole(name: HookEventName, to: string): Promise<boolean> {

@@ -5,9 +5,9 @@ import type { HookResult, RunResult } from './run/run-hooks.ts';
 const RUNNER = 'system:hook-runner';
 
 /**
- * Writes audit records for every run in which a hook ran, every hook that warned, failed, was killed or was slow, and
- * every run that could not start. The audit policy can omit only fully successful runs. A hook's output is never
- * recorded, since it can contain anything.
+ * Writes an audit record for each run that ran a hook or could not start, and for each hook that warned, failed, was
+ * killed or was slow. The audit policy can omit only fully successful runs. A hook's output is never recorded, since it
+ * can contain anything.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function recordRun(
@@ -27,7 +27,7 @@ export async function recordRun(
   await Promise.all(records);
 }
 
-/** A run without hooks has no outcome. */
+/** Returns undefined for a run with no hooks. */
 function outcomeOfRun(
   planned: Pick<PlannedRun, 'id' | 'subject'>,
   { status, results, fault }: RunResult,

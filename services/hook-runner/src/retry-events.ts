@@ -34,14 +34,13 @@ type Deps = {
   telemetry: Telemetry;
 };
 
-/** Returns the delay before retrying an event whose hooks have failed `tries` times. */
 export function eventRetryInMs(tries: number): number {
   return retryInMs(tries, Math.random());
 }
 
 /**
- * Reruns the failed hooks of outside services' events whose retry is due. An event whose hooks keep failing for too
- * long becomes a dead letter.
+ * Reruns the failed hooks of external events that are due for a retry. An event whose hooks keep failing for too long
+ * becomes a dead letter.
  */
 export async function retryEvents(
   config: Pick<HookRunnerConfig, 'concurrency' | 'retryMs'>,

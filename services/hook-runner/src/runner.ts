@@ -16,7 +16,6 @@ export type RunnerDeps = {
   store: RunStore;
   auditor: Auditor;
   telemetry: Telemetry;
-  /** The runner's own environment. */
   env: Readonly<Record<string, string | undefined>>;
 };
 
@@ -34,7 +33,7 @@ export type Runner = {
   hasHooks(event: HookEventName): Promise<boolean>;
   /** Looks up a finished run, however old it is. */
   ended(id: string): RunRecord | undefined;
-  /** Resolves once every run so far is available to other hosts. */
+  /** Resolves once all runs so far have been copied to where other hosts can read them. */
   copied(): Promise<void>;
 };
 

@@ -139,7 +139,10 @@ function serve(
   );
 }
 
-/** A leader that was frozen or disconnected may have queued requests, and its answers to them would be stale. */
+/**
+ * Wraps a route so that it only answers while this process is the leader. A leader that was frozen or disconnected may
+ * have requests queued, and its answers would be stale.
+ */
 function onlyWhileLeading({ endpoint, handle }: Route, isHeld: Lead['isHeld']): Route {
   return {
     endpoint,

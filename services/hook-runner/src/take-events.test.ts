@@ -16,7 +16,6 @@ import type { MinionName } from './store/touches.ts';
 import { takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry } from './telemetry.ts';
 
-/** Builds the stream message for an event. */
 function deliveryOf([type, data]: Sent, i: number): Delivery {
   const about = { id: `i.${i}.0`, source: 'urn:colonnade:estate', subject: `/${i}`, clock: '1' };
   const event = {
@@ -100,7 +99,7 @@ test('a minion is marked as gone once its deletion hooks finish, or when it move
 });
 
 test('events without hooks list their folder once and run nothing, but still mark a deleted minion as gone', async () => {
-  // This event has no data, so it would be a poison message if it were parsed.
+  // This event has no data, so parsing it would turn it into a poison message.
   const pillar: Sent = ['pillar.updated', undefined as never];
   const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];

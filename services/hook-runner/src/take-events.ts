@@ -38,7 +38,6 @@ export type EventSource = {
 
 type Task = { index: number; planned: PlannedRun; delivery: Delivery };
 
-/** A message, parsed once. */
 type ParsedDelivery = {
   delivery: Delivery;
   /** Undefined if the message cannot be parsed. */
@@ -50,7 +49,7 @@ type ParsedDelivery = {
 const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
 const IDLE_SPACING_MS = 50;
-/** The delay after a batch of at least `FLOOD` events without hooks. */
+/** The delay after a batch of at least `FLOOD` events that have no hooks. */
 const FLOOD_SPACING_MS = 200;
 const FLOOD = 8;
 
@@ -118,7 +117,7 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): ParsedDe
 
 /**
  * Plans the runs for a batch, listing each hook folder only once.
- * @returns the messages that had to be parsed, and one queue per subject of those with hooks to run
+ * @returns the messages that had to be parsed, and those with hooks to run, grouped into one queue per subject
  */
 async function planBatch(
   batch: readonly Delivery[],
@@ -219,10 +218,10 @@ async function runQueue(
 }
 
 /**
- * Records which minions each event touches, until `signal` is aborted. This does not wait for the events' hooks, which
- * can be slow. Recording is idempotent, so an event is acknowledged right afterward. Each batch is recorded in one
- * write, because an import touches thousands of minions.
- * @param spacingMs the minimum time between batches that are not full, since each batch costs an fsync
+ * Records which minions each event touches, until `signal` is aborted. It doesn't wait for the events' hooks, which can
+ * be slow. Recording is idempotent, so events are acknowledged right afterward. Each batch is recorded in one write,
+ * because an import touches thousands of minions.
+ * @param spacingMs the minimum time between partial batches, since each batch costs an fsync
  */
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
@@ -265,7 +264,10 @@ export function takeTouches(
   );
 }
 
-/** An event that its publisher is not allowed to send touches no minions. An unreadable event touches all of them. */
+/**
+ * Returns the minions that an event touches: none if its publisher was not allowed to send it, and all if it is
+ * unreadable.
+ */
 function touchedOf({ event, fault }: ParsedDelivery): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
   return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];

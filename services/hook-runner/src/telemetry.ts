@@ -7,7 +7,7 @@ import type { HookEventName } from './run/hook-events.ts';
 import type { HookResult, RunResult, RunWatch } from './run/run-hooks.ts';
 import type { GenerationRecord, MinionRetry } from './store/generation-store.ts';
 
-/** One function for each thing that an operator may want to see. Each writes its log line and updates its metric. */
+/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 /** A log line shows at most this many items of a list, plus the total. The history has the full list. */

@@ -12,7 +12,7 @@ export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promi
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
-/** Creates the reader for the vitals that each runner reports to `colonnade health`. */
+/** Creates a function that collects the runner's vitals for `colonnade health`. */
 export function createRunnerVitals(config: Config): ReadVitals {
   const readOfHost = createVitalsReader({ folders: [config.stateDir] });
   const digestHooks = createHooksDigest(config);
@@ -22,7 +22,7 @@ export function createRunnerVitals(config: Config): ReadVitals {
   };
 }
 
-/** The digest matches on two hosts if their enabled hooks have the same names and contents. */
+/** Creates a function that hashes the names and contents of the enabled hooks, so that hosts can be compared. */
 function createHooksDigest({ hooksDir, ignoredSuffixes }: Config): () => Promise<string> {
   // A hook can be a large binary, so reread it only when it changes.
   const known = new Map<string, { version: string; digest: Promise<string> }>();

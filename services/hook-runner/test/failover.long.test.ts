@@ -41,7 +41,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
       [salt.isAway, salt.refreshed] = [false, []];
       pillars.set('live-1', 'second');
       await waitFor('the next hook', async () => (await linesOf('next')).length > 0, PATIENT);
-      // A deployed NATS would have dropped the silent client by now.
+      // In production, NATS would have dropped the silent client by now.
       link.cut();
       t.diagnostic(`hooks resumed after ${Math.round(performance.now() - cutMs)} ms`);
       assert.deepEqual([await linesOf('hang'), await linesOf('next')], [[], ['next']]);

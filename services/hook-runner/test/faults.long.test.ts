@@ -172,7 +172,7 @@ describe('two runners on one folder', () => {
     ['whose whole folder was moved away', (state) => rename(state, `${state}.old`)],
   ];
   for (const [what, spoil] of spoilt) {
-    // The same check detects all three cases.
+    // The same check detects all three cases, so two of them run only as soak tests.
     const add = what.includes('lock') ? test : soakTest;
     void add(`a leader ${what} steps down, and one of the two goes on`, async () => {
       await using prepared = await prepareRunner();

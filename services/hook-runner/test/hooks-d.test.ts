@@ -27,7 +27,7 @@ test('runners that start together create each folder once, completely, with no l
   }
 });
 
-/** The variables that Rudder documents. */
+/** The expected names are those in Rudder's documentation. */
 test("the parameters of node-pre-deletion match Rudder's", () => {
   assert.deepEqual(Object.keys(HOOK_EVENTS['node-pre-deletion'].parameters), [
     'RUDDER_NODE_ID',

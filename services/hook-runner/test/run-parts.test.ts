@@ -15,9 +15,9 @@ const skip =
   findOnPath('run-parts', process.env).length === 0 && 'no run-parts on the PATH (Debian: debianutils)';
 
 /**
- * Compares hook-runner with run-parts where their rules agree: which files are hooks, their order, that exit code 0 is
- * success, and that an error stops the run. They differ on names (run-parts requires a pattern match), on warnings (it
- * has none), and on dangling links (it gives up).
+ * Compares hook-runner with run-parts where their rules agree: which files are hooks, what order they run in, that exit
+ * code 0 means success, and that an error stops the run. Unlike hook-runner, run-parts requires names to match a
+ * pattern, has no warnings, and gives up on a dangling link.
  */
 type Entry = { name: string; kind: 'hook' | 'not executable' | 'folder' | 'link to a hook'; code: number };
 

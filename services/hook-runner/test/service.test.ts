@@ -85,7 +85,7 @@ describe('a runner', () => {
       const found = (await prepared.audited()).filter((record) => record.startsWith('node-'));
       return found.length >= 4 ? found : undefined;
     });
-    // There is one record per run, even though no hook has its own record.
+    // Each run gets one record, and hooks that succeed get none of their own.
     assert.deepEqual(records, [
       'node-inventory-received-pending undefined ok',
       'node-post-acceptance undefined ok',

@@ -41,7 +41,7 @@ export type MergeRequest = {
 export type MergeAnswer = {
   clock: number;
   pillar: { readonly [name: string]: Value };
-  /** The names whose values have markers for number keys, bytes or large integers. */
+  /** The names of the values that contain markers for numeric keys, bytes or large integers. */
   marked?: readonly string[];
 };
 
@@ -52,7 +52,7 @@ export type MergeDeps = {
   askKms: AskKms;
   askAccepted: AskAccepted;
   askGenerate: AskGenerate;
-  /** Asks pillar-api to register an unknown minion, or only which memberships it would get. */
+  /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
@@ -86,13 +86,14 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     : { keys: layeredKeys(plan.merged), grains: plan.grains };
   const needed = neededKeys(keys);
   const secrets = secretsOf(needed);
-  // A generation may hold secrets that the estate no longer has, and the audit record must name the generation.
+  // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
+  // audit record must name it.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
   let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (opened === undefined) {
     const opening = openSecrets(secrets, request, deps.askKms, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
-    // If the other promise fails first, this one's failure must not go unhandled.
+    // Avoid an unhandled rejection if `opening` fails first.
     recorded.catch(() => {});
     opened = await opening;
     await recorded;

@@ -6,14 +6,17 @@ import { toBridgeError } from './bridge/messages.ts';
 import type { ByteBudget, Reservation } from './byte-budget.ts';
 
 export type Answering = {
-  /** A request holds its reservation until Redis has the reply. */
+  /** A request keeps its memory reservation until the reply is stored in Redis. */
   budget: ByteBudget;
   answer: (request: MergeRequest, call: Call, reservation: Reservation) => Promise<MergeAnswer>;
   /** Throws if the audit record cannot be stored. */
   recordRefusal: (refusal: Refusal) => Promise<void>;
 };
 
-/** Calls to other services time out this much earlier than the request, so that their more specific error wins. */
+/**
+ * Calls to other services time out this much earlier than the request itself, so that the master gets their more
+ * specific error.
+ */
 export const GUARD_MS = 20;
 
 export function outOfTime(): ColonnadeError {
@@ -21,8 +24,8 @@ export function outOfTime(): ColonnadeError {
 }
 
 /**
- * Records a refusal and returns the error to send. A denial waits for its audit record, and is replaced by
- * `unavailable` if that cannot be stored. Other failures don't wait, because auditing may be what failed.
+ * Audits a refusal and returns the error to send. A denial waits for its audit record, and becomes `unavailable` if the
+ * record cannot be stored. Other failures don't wait, because the audit stream itself may be the problem.
  */
 export async function onRecord(
   error: ColonnadeError,

@@ -11,7 +11,7 @@ export function askingTwice(bus: Pick<Bus, 'request'>): Pick<Bus, 'request'> {
     request(endpoint, message, call) {
       return new Promise((resolve, reject) => {
         const ask = () => bus.request(endpoint, message, call);
-        // A refusal of the second request does not count, because the first may still succeed.
+        // Ignore a failure of the second request, because the first may still succeed.
         const timer = setTimeout(() => ask().then(resolve, () => {}), remainingMs(call) / 2);
         ask()
           .then(resolve, reject)

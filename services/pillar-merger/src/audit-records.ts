@@ -2,7 +2,7 @@ import { type Auditor, MAX_PILLARENV_CHARS, mergeRequest } from '@colonnade/audi
 import type { BridgeErrorCode } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
-/** A request that got no pillar. */
+/** A request that was refused or failed. */
 export type Refusal = {
   code: BridgeErrorCode;
   reason: string;
@@ -18,7 +18,9 @@ export function isDenial(code: BridgeErrorCode): boolean {
   return code === 'unauthorized' || code === 'forbidden' || code === 'overloaded';
 }
 
-/** Records refusals at a limited rate for each master, and counts the rest, so that the stream cannot be flooded. */
+/**
+ * Audits refusals at a limited rate per master and only counts the excess, so that a master cannot flood the stream.
+ */
 export type Refusals = AsyncDisposable & {
   /**
    * Resolves once the refusal is stored, or counted for a later record.
@@ -46,7 +48,7 @@ type Missed = { count: number; what: ReadonlySet<string> };
 type Budget = { missed: Missed; last: Refusal };
 
 const NONE: Missed = { count: 0, what: new Set() };
-/** How many distinct minion and pillarenv pairs a later record lists, and the maximum length of each. */
+/** The maximum number of distinct minion and pillarenv pairs listed in a summary record. */
 const MAX_TOLD = 32;
 const MAX_TOLD_CHARS = 256;
 
@@ -97,7 +99,7 @@ export function createRefusals(options: RefusalsOptions): Refusals {
   };
 }
 
-/** Outages have their own budget, so that they cannot crowd out the records of a master's denials. */
+/** Outages have their own rate limit, so that they cannot crowd a master's denials out of the audit log. */
 function budgetKey({ master, code }: Refusal): string {
   return isDenial(code) ? `denied ${master}` : `failed ${master}`;
 }

@@ -13,9 +13,9 @@ import {
 import { keepJson, type Value, type ValueObject } from '@colonnade/value';
 
 /**
- * Builds a minion's pillar from its keys and their decrypted secrets. `marked` names the values that remain outlines
- * because they have number keys, bytes or large integers. A resolved outline only carries its JSON, so it can only be
- * passed to `orderedText`.
+ * Builds a minion's pillar from its keys and their decrypted secrets. `marked` names the values that still contain
+ * markers because they have numeric keys, bytes or large integers. A resolved outline is kept only as JSON text, so it
+ * can be passed to `orderedText` but not inspected.
  * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
  */
 export function buildPillar(

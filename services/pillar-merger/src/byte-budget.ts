@@ -12,7 +12,10 @@ export type Reservation = Disposable & {
   correct(bytes: number): void;
 };
 
-/** Limits the memory of the merges in progress. They are admitted in order, and a lone merge always fits. */
+/**
+ * Limits the memory used by merges in progress. Merges are admitted in order, and one is always admitted if no other is
+ * running.
+ */
 export type ByteBudget = {
   open(): Reservation;
   reservedBytes(): number;
@@ -57,7 +60,7 @@ export function createByteBudget(maxBytes: number): ByteBudget {
     return {
       async reserve(bytes) {
         if (isDisposed) throw noRoom();
-        // A merge that starts over keeps its place.
+        // A merge that is being retried already holds memory, so it doesn't wait in line again.
         if (held > 0 || (waiting.size === 0 && fits(bytes))) return hold(bytes);
         const { promise, resolve, reject } = Promise.withResolvers<void>();
         const admit = () => resolve(hold(bytes));

@@ -55,8 +55,8 @@ export async function compilePillars(
     let sum = 0;
     let largest = 0;
     for (const minion of minions) {
-      // The next pillar is probably as large as the earlier ones, and compiling it in vain would delay masters'
-      // requests.
+      // Stop if another pillar the size of the largest so far wouldn't fit. Compiling it for nothing would delay
+      // masters' requests.
       if (items.length > 0 && sum + largest > LIMITS.compileBytes) break;
       const { item, bytes } = compileOne(view, minion, policy);
       sum += bytes;
@@ -84,7 +84,7 @@ function compileOne(
     }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
-    // If the view was missing data, the cache fetches it and runs this again.
+    // Pass other errors on. If the view was missing data, the cache fetches it and runs this again.
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     return { item: failed(thrown), bytes: ERROR_BYTES };
   }
@@ -93,13 +93,17 @@ function compileOne(
 /** The estimated size of an error in the response. */
 const ERROR_BYTES = 256;
 
-/** A pillar that is too large for a message keeps failing until the minion has fewer or smaller pillars. */
+/**
+ * Builds a minion's result and measures it. A pillar that is too large for a message becomes an error, which lasts
+ * until the minion has fewer or smaller pillars.
+ */
 function weigh(merged: Merged, own: Own, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
   const keys = layeredKeys(merged);
   const compiled = resultOf(merged, keys, own);
   const result = isServed ? { ...compiled, sources: secretSources(merged, own.grains) } : compiled;
-  // Measure the result rather than the records, so that directives that this minion's rules don't use are not counted.
+  // Measure the result rather than the records, because the records include directives that this minion's rules don't
+  // use.
   if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
     bytes += Buffer.byteLength(canonicalText(result));
   else for (const record of keys.flatMap(({ layers }) => layers)) bytes += recordBytes(record);
@@ -126,7 +130,7 @@ function resultOf(
   for (const { name, strategy, layers } of keys.filter((key) => !isOutlined(key))) {
     const values = layers.map(({ value }) => splitOrder(value).value);
     const isSecret = layers.some((record) => record.isSecret);
-    // Encrypted values cannot be merged, so hooks get the parts.
+    // Encrypted values cannot be merged, so hooks get the individual layers.
     const inParts = isSecret && values.length > 1;
     pillar[name] = inParts ? { $enc: { merge: strategy, parts: values } } : mergeValues(values, strategy);
     if (isSecret) secrets.push(name);

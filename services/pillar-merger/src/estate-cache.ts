@@ -8,12 +8,12 @@ import { type Attempt, attempt, type Piece, type PieceKey, piecesOf, queryFor } 
 
 type EstateCacheOptions = {
   reader: Pick<EstateReader, 'snapshot'>;
-  /** `off` keeps nothing between reads, for a store that other programs also write to. */
+  /** `off` disables caching between reads. Use it if other programs also write to the store. */
   mode: 'on' | 'off';
   maxBytes: number;
-  /** A read of the store that takes longer counts as `unavailable`. */
+  /** A store read that takes longer than this fails with `unavailable`. */
   readTimeoutMs: number;
-  /** Called when a master was added, changed or removed, or may have been. */
+  /** Called whenever a master may have been added, changed or removed. */
   onMastersChanged?: () => void;
   onRead?: (facts: { keys: number; durationMs: number; cleared: boolean }) => void;
 };
@@ -34,13 +34,14 @@ export type EstateCache = {
   readonly bytes: number;
 };
 
-/** The number of attempts that use cached pieces. Later attempts fetch everything from one snapshot. */
+/** How many attempts may use cached pieces. Later attempts fetch everything from one snapshot. */
 const CACHED_ROUNDS = 3;
 const MAX_ROUNDS = 10;
 
 /**
- * Caches pieces of the estate, all valid at the same clock. Every computation waits for a store read that began after
- * it did. Concurrent computations share one read, which reports the changed pieces and fetches the missing ones.
+ * Caches pieces of the estate, all valid at the same clock. Each computation waits for a store read that started after
+ * the computation was requested. Concurrent computations share that read, which reports the changed pieces and fetches
+ * the missing ones.
  */
 export function createEstateCache(options: EstateCacheOptions): EstateCache {
   const held = createHeldPieces(options);
@@ -135,7 +136,10 @@ function storeTimeout(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the store does not answer in time');
 }
 
-/** Callers that arrive during a read share the next one, so no caller gets a read that began before its call. */
+/**
+ * Callers that arrive during a read share the next one, so that nobody gets data from a read that started before they
+ * called.
+ */
 type ReadQueue<K> = {
   /** Waits for a new read that covers these keys. With `force`, they are read even if cached. */
   join(keys: Iterable<K>, force: boolean): Promise<void>;

@@ -18,7 +18,6 @@ import type { Value } from '@colonnade/value';
 /** The store doesn't report changes to inventories, so their pieces are valid only until its clock advances. */
 export type PieceKey = ChangeKey | `inventory:${string}`;
 
-/** One cached piece of the estate. */
 export type Piece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree }

@@ -173,7 +173,7 @@ function isUnsaved(record: PillarRecord): record is UnsavedRecord {
   return 'change' in record;
 }
 
-/** The user and time of a write do not affect a merge. */
+/** Placeholder authors and timestamps, which don't affect a merge. */
 const NOBODY = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
 function pastScopes(past: readonly PastScope[]): EstateView['scope'] {
@@ -207,7 +207,10 @@ function applyChange(
   return [...others, unsavedRecord(index, change, records.find(isMeant))];
 }
 
-/** An existing record keeps its pid. A new record gets a placeholder that no stored record can have. */
+/**
+ * Builds the record that an unsaved change would produce. An existing record keeps its pid, and a new one gets a
+ * placeholder that can't match any stored pid.
+ */
 function unsavedRecord(
   index: number,
   change: UnsavedChange,

@@ -9,9 +9,9 @@ type Failure = { merge: Merge; cause: string; atMs: number; inputs?: string | un
 
 /** The merges that failed because of their data, for `colonnade health`. Outages and denials don't count. */
 export type FailedMerges = {
-  /** Wraps the merger's answers to see how each merge ends. */
+  /** Wraps `answering` to track the outcome of each merge. */
   watch(answering: Answering): Answering;
-  /** Forgets each failure whose pillars have changed since, and returns the rest. */
+  /** Returns the current failures, after dropping those whose pillars have changed since they failed. */
   list(): Promise<NonNullable<Vitals['failed_merges']>>;
 };
 
@@ -57,7 +57,7 @@ export function createFailedMerges(
     void hasEnded(failure);
   }
 
-  /** The first call remembers the inputs that later calls compare with. */
+  /** Whether a failure has expired or its inputs have changed. The first call saves the inputs for later comparison. */
   async function hasEnded(failure: Failure): Promise<boolean> {
     if (nowMs() - failure.atMs > KEPT_MS) return true;
     const inputs = await readInputs(failure.merge);
@@ -79,7 +79,7 @@ export function createFailedMerges(
         }
       },
       recordRefusal(refusal) {
-        // The size of a pillar is only known once its reply is written.
+        // An oversized pillar is detected only when its reply is serialized, so it shows up here as a refusal.
         const { code, reason, master, minionId, pillarenv } = refusal;
         if (code === 'too_large' && minionId !== undefined && pillarenv !== undefined)
           note({ master, minionId, pillarenv }, reason);

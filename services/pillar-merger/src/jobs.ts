@@ -27,7 +27,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
   };
   const isPrepared = (): boolean => session.fault === undefined;
   return {
-    // Prepares Redis, and signals to masters that a merger is alive. Also woken when Redis connects or loses the
+    // Prepares Redis, and signals to masters that a merger is alive. The job also runs when Redis connects or loses the
     // functions.
     beat: { ...onRedis, everyMs: 1000, run: session.beat },
     guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
@@ -62,7 +62,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
 /** The jobs of a merger that also answers on Salt.Box's channel. */
 export function saltBoxJobs(listener: SaltBoxListener) {
   return {
-    // Subscribes to the channel. Also woken when Redis connects.
+    // Subscribes to the channel. The job also runs whenever Redis connects.
     subscribe: { everyMs: 1000, waitsFirst: true, run: listener.beat },
     // Keeps other mergers from taking over a request that is only slow.
     renewClaims: { everyMs: listener.renewEveryMs, waitsFirst: true, run: listener.renewClaims },

@@ -57,8 +57,8 @@ export async function planWithGenerated<P extends Planned>(
 }
 
 /**
- * Finds the first marker that lacks its generated value. `names` lists all missing pillars, and `ofFault` those for
- * that marker's key.
+ * Finds the first marker whose generated value is missing. `names` lists all the missing values, and `ofFault` only
+ * those under that marker's key.
  */
 function findLack(
   merged: Merged,
@@ -70,7 +70,7 @@ function findLack(
     layers.flatMap(generatedNamesOf).filter((name) => !merged.has(name));
   const names = [...new Set([...keys.values()].flatMap(({ layers }) => missingIn(layers)))];
   if (names.length === 0) return undefined;
-  // A deep merge may override a recipe, and only the resolver knows.
+  // A deep merge may override a recipe, so ask the resolver whether the value is really needed.
   const resolver = createResolver((name) => keys.get(name), {
     facts: factsOf(master, minionId),
     grains: 'supposed',

@@ -19,13 +19,13 @@ import { keysOf, type Value, type ValueObject } from '@colonnade/value';
 /** Masters with `serve: generation` get the pillar that a minion's hooks accepted. Only task pillars stay live. */
 
 type Minion = { master: string; minionId: string };
-/** The name of the source that stores the grains that the hooks saw. No pillar can have an empty name. */
+/** The source name for the grains that the hooks saw. It can't collide with a pillar, whose name is never empty. */
 const GRAINS_SOURCE = '';
 /** Asks hook-runner for a minion's accepted pillar. */
 export type AskAccepted = (minion: { master: string; minion_id: string }, call: Call) => Promise<Accepted>;
 
 /**
- * Whether a request for these scopes is answered from a generation. Requests for unregistered minions never are.
+ * Whether a request for these scopes is answered from a generation. This is always false for an unregistered minion.
  * @throws ColonnadeError `forbidden` if the scopes would produce a pillar that no hook has seen
  */
 export function servesGeneration(
@@ -106,7 +106,10 @@ export async function acceptedKeys(
 const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 type Layer = Partial<SecretSources[number]['layers'][number]> & { value: Value };
 
-/** Prefers the estate's copy of a secret if it still exists, because rewrapping keeps that copy under a current key. */
+/**
+ * Builds the record for a layer. For a secret, it prefers the estate's copy if there still is one, because only that
+ * copy is rewrapped when keys rotate.
+ */
 function recordOf(name: string, layer: Layer, live: Merged): PillarRecord {
   const { tgt_type: tgtType = 'root', tgt_id: tgtId = '', pillarenv = '', value } = layer;
   const record = { ...UNSTORED, tgtType, tgtId, pillarenv, name, value, isSecret: hasEncMarker(value) };

@@ -44,7 +44,6 @@ import { createMergerVitals, type MergerVitals } from './vitals.ts';
 
 export type Merger = Running & { url: string };
 
-/** The timeout for a store read. */
 const STORE_TIMEOUT_MS = 1500;
 /** The share of `CACHE_BYTES` used for bundles. The estate cache gets the rest. */
 const BUNDLES_SHARE = 1 / 4;
@@ -130,7 +129,9 @@ function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   };
 }
 
-/** Returns undefined unless Salt.Box's channel is configured. `work` owns the listener and its jobs. */
+/**
+ * Returns undefined unless Salt.Box's channel is configured. The listener and its jobs are disposed along with `work`.
+ */
 function listenToSaltBox(
   config: MergerConfig,
   answering: Answering,

@@ -7,7 +7,7 @@ import type { Entry } from './bridge/messages.ts';
 import type { Outcome, Request } from './salt-box/handle-message.ts';
 import type { Dropped } from './salt-box/listener.ts';
 
-/** One function for each event that an operator may want to see. Each writes the event's log line and metrics. */
+/** The events that an operator may want to see. Each function writes a log line and updates metrics. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 /** Codes that indicate a problem in Colonnade rather than in the request. */
@@ -35,7 +35,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
 
 type RequestMetrics = ReturnType<typeof requestMetrics>;
 
-/** The bridge and Salt.Box's channel share these, so that the same alerts cover both. */
+/** The metrics that the bridge and Salt.Box's channel share, so that the same alerts cover both. */
 function requestMetrics(metrics: Metrics) {
   const requests = metrics.counter('merger_requests_total', 'Requests from masters, by result.', ['code']);
   const seconds = metrics.histogram(
@@ -101,8 +101,8 @@ function sealTelemetry(metrics: Metrics) {
     'Requests on the bridge that were not sealed.',
     ['master'],
   );
-  // `colonnade doctor` reads the metrics only once, so a counter alone cannot tell it whether plain requests still
-  // arrive.
+  // `colonnade doctor` reads the metrics only once, so it needs a timestamp to tell whether plain requests are still
+  // arriving.
   const last = metrics.gauge(
     'merger_last_plain_request_timestamp_seconds',
     'Time of the last request that was not sealed.',

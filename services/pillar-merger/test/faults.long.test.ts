@@ -68,7 +68,7 @@ test('requests get kms_unavailable while the KMS is down, and succeed once it is
 test('a request gets an error before its deadline if the KMS hangs', async () => {
   await world.kms.kill('SIGSTOP');
   try {
-    // The merger reserves only milliseconds for this reply, and Redis drops it if it is late.
+    // Retry, because the merger leaves only milliseconds for this reply, and Redis drops it if it is late.
     await waitFor('the error', async () => (await outcome(600)) === 'kms_unavailable');
   } finally {
     await world.kms.kill('SIGCONT');
@@ -193,7 +193,7 @@ test('a third delivery gets internal once the last owner is dead, but a second d
     token: 'x',
     ttl_ms: 10_000,
   });
-  // The frozen merger's blocked read still receives the next entry, but nothing after that.
+  // The frozen merger's blocking read is still pending and will take one more entry, so use that read up first.
   await waitFor('its read to end', async () => {
     await world.admin.xadd(key, '*', 'data', 'x');
     const got = await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 1, 'STREAMS', key, '>');
@@ -210,7 +210,7 @@ test('a third delivery gets internal once the last owner is dead, but a second d
     const popped = await world.admin.blpop(bridgeReplyKey('salt-2', id), 20);
     return (JSON.parse(String(popped?.[1])) as { error: { code: string } }).error.code;
   };
-  // A read from 0 would deliver the entry again, and reset its idle time.
+  // Keep the owner active by reading past the entry. Reading from 0 would redeliver the entry and reset its idle time.
   const showOwner = () => world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'STREAMS', key, twice);
   await waitFor('the first reply', async () => {
     await showOwner();

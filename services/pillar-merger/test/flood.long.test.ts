@@ -32,7 +32,6 @@ async function assertGoodIsServed(): Promise<void> {
   });
 }
 
-/** Connects as the hostile master. */
 function connectHostile(): Redis {
   const { host, port } = world.redis;
   const redis = new Redis({

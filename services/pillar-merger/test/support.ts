@@ -221,7 +221,6 @@ async function signGrant(apiToken: string, act: GrantAct, res: string): Promise<
     .sign(deriveGrantKey(apiToken));
 }
 
-/** Returns the audit records stored so far. */
 async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
   const witness = await bus.witness();
   const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
@@ -242,7 +241,8 @@ export function outcomeOf(reply: BridgeReply): unknown {
 }
 
 /**
- * Retries if necessary, because a merger fetches the token keys on its first request and doesn't wait long for them.
+ * Requests a merger's first reply, retrying if necessary. A merger fetches the token keys on its first request, and
+ * gives up quickly if they are slow to arrive.
  */
 export function firstReply<Reply extends Parameters<typeof outcomeOf>[0]>(
   ask: () => Promise<Reply>,

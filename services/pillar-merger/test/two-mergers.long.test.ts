@@ -24,7 +24,8 @@ test('when one of two mergers is killed, every request gets one correct reply or
   }
   const env = { MERGER_CLAIM_IDLE_MS: String(CLAIM_IDLE_MS), MERGER_CONCURRENCY: '64' };
   const mergers = [await world.startMerger(env), await world.startMerger(env)];
-  // A merger fetches the token keys on its first request, and doesn't wait long for them.
+  // Warm up each merger, because it fetches the token keys on its first request and gives up quickly if they are slow
+  // to arrive.
   for (const { url } of mergers) {
     await waitFor('a first answer of each', async () => {
       await master.client.ask({ minionId: 'web-0', pillarenv: 'auto' });
@@ -45,7 +46,7 @@ test('when one of two mergers is killed, every request gets one correct reply or
   let sent = 0;
   const askOne = async (n: number): Promise<void> => {
     const me = `web-${n % MINIONS}`;
-    // Use both forms, so that sealed requests are taken over too.
+    // Alternate between plain and sealed requests, so that both kinds are taken over.
     const reply = await (n % 2 === 0 ? master.client : master.sealed)
       .ask({ minionId: me, pillarenv: 'auto' })
       .catch((e) => void console.log(String(e)));

@@ -38,7 +38,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
 
 /**
  * Parses the spec without checking permissions, because a spec that is no longer allowed may have left Secrets behind.
- * An invalid spec cannot have done anything.
+ * Returns undefined for an invalid spec, which cannot have created any.
  */
 function readable(ingress: IngressTls): Spec | undefined {
   try {

@@ -7,10 +7,10 @@ import type { IngressTls, Spec } from './spec.ts';
 import type { Status } from './status.ts';
 
 /**
- * Reads the source, and holds back a new certificate that existing clients might reject until someone confirms it.
- * `status.source` records the last accepted certificate, so a later edit to a target does not block anything. Targets
- * that appear later are checked individually during the sync. A source that is not valid yet is compared right away, so
- * that there is time to act.
+ * Reads the source. If existing clients might reject its new certificate, the certificate is held back until someone
+ * confirms it. `status.source` records the last accepted certificate, so a later edit to a target does not block
+ * anything. Targets that appear later are checked individually during the sync. A certificate that is not valid yet is
+ * checked right away, so that operators have time to react.
  * @throws ColonnadeError from `readSource` and `syncJobFor`
  */
 export async function readConfirmedSource(
@@ -45,7 +45,7 @@ export async function readConfirmedSource(
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }
 
-/** For a source that is not valid yet, reports whether the current certificates will last until it is. */
+/** For a source that is not valid yet, reports whether the current certificates will expire before it becomes valid. */
 export function judgeWait(found: SourceResult, present: readonly Pick<Leaf, 'notAfterMs'>[]): SourceResult {
   if (found.ok || found.validAtMs === undefined) return found;
   const endMs = present.reduce((first, { notAfterMs }) => Math.min(first, notAfterMs), found.validAtMs);

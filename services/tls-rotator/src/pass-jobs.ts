@@ -27,7 +27,7 @@ export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): P
 
   const start = (name: string): RunningJob => {
     let failures = 0;
-    // Failures are hidden from the service kit, because a change must be able to cut the backoff short.
+    // Handle failures here rather than in the service kit, so that a change can cut the backoff short.
     const pauseAfter = (thrown: unknown): number => {
       const error = toColonnadeError(thrown);
       // A conflict means that someone changed the object during the pass, and the watch will report that change.

@@ -15,7 +15,6 @@ import type { Status } from './status.ts';
 import type { Telemetry } from './telemetry.ts';
 import type { Watches } from './watches.ts';
 
-/** The dependencies of a pass over an IngressTLS. */
 export type PassDeps = {
   client: KubeClient;
   watches: Watches;
@@ -27,15 +26,14 @@ export type PassDeps = {
   telemetry: Telemetry;
   recorder: Recorder;
   resyncMs: number;
-  /** The rotator's own namespace. */
   namespace: string;
   /** Aborted when the rotator shuts down. */
   stop: AbortSignal;
 };
 
 /**
- * Whether a node was in progress when `apiServerOIDC` was disabled, and is still accessible. That work is finished
- * anyway, so that no node is left half done.
+ * Whether `apiServerOIDC` was disabled while work on a node was in progress, and the spec still gives access to that
+ * node. The work is finished anyway, so that no node is left half done.
  */
 export function hasLeftoverNodeWork(
   { apiServerOIDC: oidc }: Spec,
@@ -65,7 +63,7 @@ export function watchChanges(
   return () => version() !== began.version || (generation() !== began.generation && canGoOn());
 }
 
-/** Returns the time since which every Secret has held exactly this source, in epoch milliseconds. */
+/** Returns when all Secrets were first seen to hold exactly this source, in epoch milliseconds. */
 export function servedSince({ trust }: Status, source: Source | undefined): number | undefined {
   if (source === undefined || trust?.fingerprint !== trustFingerprint(source)) return undefined;
   return Date.parse(trust.servedSince);
@@ -86,7 +84,7 @@ export function dropCountsFrom(status: Status, source: Source | undefined): numb
   return keepsOldCa(status) ? undefined : servedSince(status, source);
 }
 
-/** Covers the whole served chain, because a leaf with a different issuer needs different CAs. */
+/** Fingerprints the whole served chain, because a leaf with a different issuer needs different CAs. */
 export function trustFingerprint({ facts }: Source): string {
   return facts.chainFingerprint;
 }

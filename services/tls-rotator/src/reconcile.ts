@@ -20,13 +20,12 @@ import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
 import { judge, type PassResult } from './verdicts.ts';
 
-/** The shortest delay between two passes. */
 const SOON_MS = 100;
 
 /**
- * Runs one pass over an IngressTLS, in the order source, nodes, Secrets, status, so that nodes trust a certificate
- * before it is served.
- * @returns the longest delay before the next pass, in milliseconds
+ * Runs one pass over an IngressTLS: it reads the source, and then updates the nodes, the Secrets and the status. Nodes
+ * come first so that they trust a certificate before it is served.
+ * @returns the maximum delay before the next pass, in milliseconds
  * @throws ColonnadeError such as `unavailable` if the pass should be retried
  */
 export async function reconcile(name: string, deps: PassDeps): Promise<number> {
@@ -138,9 +137,9 @@ async function syncSecrets(
 }
 
 /**
- * Runs before the first Secret changes, because both old and new certificates are served from then on. Otherwise a
- * reverted source would look as if it had been served all along, and the CA of the certificate just written would be
- * dropped immediately.
+ * Clears `status.trust` before the first Secret changes, because a mix of old and new certificates is served from then
+ * on. Otherwise, if the source were reverted, it would appear to have been served all along, and the new certificate's
+ * CA would be dropped immediately.
  */
 function forgetTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
   return patchStatus(ingress, { trust: null }, deps);

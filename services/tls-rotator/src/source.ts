@@ -8,7 +8,6 @@ export type Source = {
   facts: SourceFacts;
   /** The validated fields in base64. Targets receive exactly these bytes. */
   data: TargetData;
-  /** The key for writeKey, if that is enabled. */
   caKey: string | undefined;
 };
 

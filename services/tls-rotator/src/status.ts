@@ -42,8 +42,8 @@ export type NodeStatus = {
 };
 
 /**
- * The result of checking one ingress host at one address: its certificate's SHA-256, and any reason a client would
- * fail.
+ * The result of checking one ingress host at one address: the SHA-256 of its certificate, and any reason that a client
+ * would reject it.
  */
 export type ServedHost = {
   namespace: string;
@@ -53,7 +53,6 @@ export type ServedHost = {
   error?: string;
 };
 
-/** The result of connecting to the ingress hosts. */
 export type Served = {
   /** The SHA-256 of the source's certificate at the time of the check. */
   expected: string;
@@ -74,7 +73,7 @@ export type Status = {
   failures?: readonly Failure[];
   nodes?: readonly NodeStatus[];
   served?: Served;
-  /** Records which source every Secret holds, since when, and when the old CAs will be dropped. */
+  /** Which source all the Secrets hold, how long they have held it, and when the old CAs will be dropped. */
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string };
   /** A stopped rollout. It restarts when the source, the spec or the `retry` annotation changes. */
   stopped?: { node: string; step: string; output: string; for: string };

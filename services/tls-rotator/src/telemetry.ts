@@ -5,9 +5,7 @@ import { COUNTED, type SyncWatcher } from './secrets/sync.ts';
 import { CONDITIONS, type Status } from './status.ts';
 import { EXPIRY_WARNING_MS } from './verdicts.ts';
 
-/**
- * The events that an operator may want to see. Each has one function, which writes its log line and updates its metric.
- */
+/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {

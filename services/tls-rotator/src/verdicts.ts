@@ -72,8 +72,8 @@ export function judge(before: Status, draft: PassResult): { fields: Status; verd
 const NO_TARGETS = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
 
 /**
- * A Secret that an earlier pass wrote for the same source still counts as written, although this pass finds it
- * unchanged.
+ * Combines the counts of two passes over the same source. A Secret that the earlier pass wrote still counts as written,
+ * even though this pass finds it unchanged.
  */
 function addCounts(earlier: Counts = NO_TARGETS, pass: Counts): Counts {
   const created = Math.min(earlier.created, pass.unchanged);

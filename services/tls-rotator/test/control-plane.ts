@@ -114,7 +114,7 @@ jwt:
 
 type ClusterApi = Pick<Kube, 'url' | 'ca' | 'call'>;
 
-/** Puts one address in front of the API servers of all nodes. */
+/** Puts a load balancer in front of the nodes' API servers. */
 async function balanceNodes(
   plane: TestNodes,
   caFile: string,
@@ -264,7 +264,7 @@ export async function untilRotated({ cluster }: ControlPlane, next: Material): P
   await cluster.until('common', 'Ready', 'True Rotated');
 }
 
-/** Waits until every API server accepts a token with a new signing key, which proves that it trusts the ingress. */
+/** Waits until every API server accepts a token signed with a new key, which proves that it trusts the ingress. */
 export async function allTakeFreshTokens({ plane, takesFreshToken }: ControlPlane): Promise<void> {
   for (const node of plane.nodes)
     await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {

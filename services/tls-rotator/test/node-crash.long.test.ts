@@ -150,7 +150,8 @@ describe('a node whose rotator dies', {
     const ended = running.finally(() => {
       hasEnded = true;
     });
-    // A drop between two commands goes unnoticed, because the session reconnects.
+    // Keep dropping the connection until a command is interrupted, because the session just reconnects if it drops
+    // between commands.
     const drop = () => node.exec('pkill', '-f', 'sshd: root@notty').then(() => false);
     await waitFor('a command to be cut', () => hasEnded || drop(), { ...LIMIT, everyMs: 70 });
     assert.equal((await ended).end, 'waiting');

@@ -101,7 +101,8 @@ describe("a control plane whose only API server is the rotator's own", {
   });
 
   test('is rotated even though all connections to it drop, and the remaining steps follow once it is back', async () => {
-    // A job throttles its log after five failures, and slow responses in earlier tests may have used those up.
+    // Restart the rotator, because a job throttles its log after five failures, and slow responses in earlier tests may
+    // have caused that many.
     await rotator[Symbol.asyncDispose]();
     rotator = await startRotator(plane.kubeconfig, plane.env);
     const before = await pid();

@@ -307,7 +307,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await shell('kubectl get ingresstls younger -o wide'),
       /FAILED +CONTESTED +CONFLICT .*\n.* 0 +0 +1 /u,
     );
-    // Delete it now, or it could take over a Secret between the older one's deletion and its own.
+    // Delete `younger` now, or it could take over a Secret once the older IngressTLS is deleted.
     await shell('kubectl delete ingresstls younger');
   });
 

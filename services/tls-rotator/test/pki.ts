@@ -151,7 +151,6 @@ function newKey(file: string): void {
   openssl('ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', file);
 }
 
-/** Runs a program and returns its output. Throws if it fails. */
 export function runTool(program: string, ...args: string[]): string {
   return execFileSync(program, args, { stdio: ['ignore', 'pipe', 'pipe'] }).toString();
 }

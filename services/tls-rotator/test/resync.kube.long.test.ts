@@ -137,7 +137,7 @@ describe('a rotator on a real API server that logs its requests', {
     });
     after(() => client?.[Symbol.dispose]());
 
-    /** Lets another writer beat each of our writes, the given number of times. */
+    /** Lets another writer win the race against our write, the given number of times. */
     const raced = (times: number) => {
       const found = { races: 0, conflicts: 0 };
       const busy: KubeClient = {

@@ -44,7 +44,6 @@ export async function applyManifests(call: Call): Promise<void> {
   await waitFor('the CRD', async () => (await call('GET', GROUP)).status === 200, { limitMs: 60_000 });
 }
 
-/** Sends a request that must succeed. */
 export async function must(
   call: Call,
   method: string,
@@ -150,7 +149,6 @@ export type RotatorProcess = AsyncDisposable & {
   kill(): Promise<void>;
 };
 
-/** Starts the service as a separate process. */
 export async function startRotatorProcess(
   kubeconfigFile: string,
   { dir, env = {} }: { dir: string; env?: Readonly<Record<string, string>> },
@@ -179,7 +177,7 @@ export async function startRotatorProcess(
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-/** Test helpers that act on a cluster as its administrator. */
+/** Helpers that act on a cluster as its administrator. */
 export function createCluster(call: Call) {
   const secretPath = (namespace: string, name = 'ingress-tls') =>
     `/api/v1/namespaces/${namespace}/secrets/${name}`;
@@ -231,7 +229,10 @@ export function createCluster(call: Call) {
       const { status = {} } = (await must(call, 'GET', `${GROUP}/${name}`)) as { status?: Status };
       return { conditions: [], ...status };
     },
-    /** Waits for a condition, such as `True Rotated`, whose message matches. @returns the message */
+    /**
+     * Waits until a condition has the expected status and reason, such as `True Rotated`, and a matching message.
+     * @returns the message
+     */
     async until(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
       const look = async () => {
         const found = (await this.status(name)).conditions.find((c) => c.type === type);
@@ -241,7 +242,10 @@ export function createCluster(call: Call) {
       };
       return (await waitFor(`${type} ${expected}`, look, { limitMs: 240_000, everyMs: 200 })).message;
     },
-    /** Waits for a Kubernetes Event that matches, as `reportingComponent type reason message`. @returns all that match */
+    /**
+     * Waits for a Kubernetes Event that matches the pattern when formatted as `reportingComponent type reason message`.
+     * @returns all matching events
+     */
     untilEvent(pattern: RegExp): Promise<string[]> {
       const look = async () => {
         const { items } = await must(call, 'GET', '/api/v1/namespaces/default/events');

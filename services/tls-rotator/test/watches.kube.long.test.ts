@@ -156,7 +156,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
       return thrown;
     });
     const told = [refusal];
-    // Replay the error that the API server just gave us to the reflector's first watch.
+    // Make the reflector's first watch fail with the error that the API server just returned.
     const wrap = (real: KubeClient): KubeClient => ({
       ...real,
       watch: (...asked) => (told.length > 0 ? Promise.reject(told.pop()) : real.watch(...asked)),

@@ -18,7 +18,8 @@ export type Backend = {
    */
   run(signal: AbortSignal): Promise<void>;
   /**
-   * Valid after `run`. The signal aborts when the backend can no longer accept events, and `run` is then called again.
+   * Returns a signal that aborts when the backend can no longer accept events, after which `run` is called again. Only
+   * valid once `run` has resolved.
    */
   turn?(): AbortSignal;
   /**
@@ -36,7 +37,7 @@ export type Backend = {
 const FAILING_AFTER = 3;
 
 /**
- * Builds a backend's job. Each run starts the backend and feeds it until the job stops or the backend loses its turn.
+ * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `turn` signal aborts.
  */
 export function feedBackend(
   backend: Backend,

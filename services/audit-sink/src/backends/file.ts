@@ -22,11 +22,11 @@ export type FileBackendOptions = BatchTakerOptions & {
   fsync: 'always' | 'batch' | 'never';
   /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;
-  /** The search cache to update with the locations of routine records. */
+  /** The search cache, which is told where routine records are written. */
   known?: KnownStretches;
 };
 
-/** The log backend. It has no housekeeping when it writes to standard output. */
+/** `housekeeping` is absent when the log goes to standard output. */
 export type LogBackend = Backend & {
   reopen(): Promise<void>;
   housekeeping?: Pick<Housekeeping, 'anchor' | 'prune'>;
@@ -34,13 +34,13 @@ export type LogBackend = Backend & {
 
 const NAME = 'file';
 /**
- * How long a batch fills while the previous one is being written. Each batch costs two syncs and an acknowledgement.
+ * How long to collect the next batch while the previous one is being written. Larger batches are cheaper, because each
+ * costs two syncs and an acknowledgement.
  */
 const FILL_MS = 50;
 
 /**
- * Wraps the lock with a signal that aborts if the lock file is removed, because another process may then lock a new
- * one.
+ * Adds a signal that aborts if the lock file is removed, because another process could then create and lock a new file.
  */
 function watchLock(lock: FileLock): Hold {
   const hold = watchHold(lock.isHeld);

@@ -60,7 +60,7 @@ export function createWebhookBackend(
     stream = created;
     ackedSeq = state.ackedSeq;
   };
-  /** @returns the messages of the batch that are skipped, after recording the gap */
+  /** Records a gap for the messages in the batch that are being skipped, and returns those messages. */
   const giveUp = async (batch: readonly Delivery[]) => {
     if (!batch.some(({ seq }) => seq <= skipSeq)) return new Set<Delivery>();
     observe(await bus.consumerState(auditWebhookConsumer));
@@ -89,7 +89,7 @@ export function createWebhookBackend(
     },
     async process(batch, signal) {
       const skipped = await giveUp(batch);
-      // Postpone the rest, because a list waiting on a dead webhook must not block the messages to be skipped.
+      // Postpone the other messages, because sending them to a dead webhook would hold up the skipping.
       if (isSkipping()) return batch.map((d) => (skipped.has(d) ? DONE : SKIP_LATER));
       const rest = batch.filter((d) => !skipped.has(d));
       const stop = AbortSignal.any([signal, skipping.signal]);
@@ -121,7 +121,7 @@ function createSendOptions(
 ): SendOptions {
   let failing = false;
   return {
-    // Skipping aborts the request, so that a slow webhook can't delay it by half a minute.
+    // Starting a skip aborts the request. Otherwise a slow webhook could delay the skip by half a minute.
     post: (body) => options.poster.post(body, giveUp()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,

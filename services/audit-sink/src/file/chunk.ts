@@ -7,13 +7,13 @@ import {
   type Stretch,
 } from '@colonnade/audit-log';
 
-/** One stream message and its lines. An `s` entry has no lines in this file. */
+/** One stream message and its log lines. An entry of kind `s` has no lines in this file. */
 export type Entry = {
   kind: 'e' | 's' | 'g';
   seq: number;
   storedAtNs: bigint;
   lines: readonly Uint8Array[];
-  /** The timestamp of each line that is routine, and undefined for the others. */
+  /** For each line, its timestamp if the record is routine, and undefined otherwise. */
   routineAt?: readonly (string | undefined)[];
 };
 
@@ -22,7 +22,6 @@ export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint; stretche
 
 const LINE_END = Buffer.from('\n');
 
-/** Counts how many leading entries fit in `room` bytes. */
 export function countFitting(entries: readonly Entry[], room: number): number {
   let left = room;
   for (const [i, { lines }] of entries.entries()) {

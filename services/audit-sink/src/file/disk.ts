@@ -15,7 +15,7 @@ export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: n
   }
 }
 
-/** Returns a file's identity, which survives renaming, and its size. Undefined if the file does not exist. */
+/** Returns a file's inode and size, or undefined if the file does not exist. */
 export async function inodeOf(file: string): Promise<{ inode: string; size: number } | undefined> {
   try {
     const { ino, dev, size } = await stat(file, { bigint: true });

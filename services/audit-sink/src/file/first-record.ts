@@ -4,9 +4,9 @@ import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
 /**
- * Finds a gap that a file's first record should report but no record has reported yet: a new stream, new numbering, or
- * records before the very first file. This keeps the gap from being lost if a writer is killed between creating a file
- * and writing its first record.
+ * Finds a gap that has not been recorded in the log yet: a recreated stream, reused sequence numbers, or records from
+ * before the first file. Such a gap is left behind when a writer is killed between creating a file and writing its
+ * first record.
  * @param point the current end of the log
  */
 export async function findUnreportedGap(

@@ -21,7 +21,7 @@ const HEADER_MAX_BYTES = 4096;
 const TAIL_BYTES = 64 * 1024;
 
 /**
- * Reads a journal's header and last complete record, ignoring a partly written end.
+ * Reads a journal's header and last complete record, ignoring any partial record after it.
  * @returns undefined if the file does not exist or its header is incomplete
  * @throws ColonnadeError `misconfigured` if the file is not a journal
  */

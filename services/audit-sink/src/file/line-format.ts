@@ -5,8 +5,8 @@ export const LOG_FORMATS = ['json', 'legacy'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
 /**
- * Formats an event as a line, without the newline. JSON keeps the original bytes, unless some reader would see more
- * than one line in them. U+2028 and U+2029 are escaped, as Go's encoder does for Kubernetes.
+ * Formats an event as a log line, without the newline. The JSON format keeps the original bytes unless they contain a
+ * line break. U+2028 and U+2029 are escaped, as they are in Kubernetes' own logs.
  */
 export function lineOf(format: LogFormat, payload: Uint8Array, text: string, event: ParsedEvent): Uint8Array {
   if (format === 'legacy') return Buffer.from(legacyLine(event));

@@ -4,15 +4,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { findNewNumbering } from './plan.ts';
 
 /**
- * Returns the times at which the stream stored the log's records with these sequence numbers. Numbers that are in no
- * local journal are omitted.
+ * Looks up when the stream stored the records with these sequence numbers. Numbers not found in a local journal are
+ * omitted.
  */
 export type ReadTimes = (seqs: ReadonlySet<number>) => Promise<ReadonlyMap<number, bigint>>;
 
 /**
- * Finds a message whose sequence number the log already has for a different record, which means that the stream lost
- * its latest messages or was recreated. The journal has each record's time, so this does not rely on a monotonic clock.
- * If the journal lacks the record, a time later than the end of the log decides.
+ * Finds a message that reuses the sequence number of a record in the log, which happens when the stream loses its
+ * latest messages or is recreated. It compares each message's timestamp with the one in the journal, so it works even
+ * if the clock goes backward. A message that is not in the journal counts if it is newer than the end of the log.
  */
 export async function findOtherNumbering(
   batch: readonly Delivery[],

@@ -21,7 +21,6 @@ export type OpenLogOptions = {
   onRotated: (file: string) => void;
 };
 
-/** Builds the log entry for a gap at the given position in the stream. */
 export function gapEntry(
   gap: Omit<Gap, 'backend'>,
   at: { seq: number; storedAtNs: bigint; stream: string },
@@ -30,7 +29,10 @@ export function gapEntry(
   return entryOf(gapEvent({ backend: 'file', ...gap }, at.stream, microTime()), at, format);
 }
 
-/** Builds the entry that records which rotated files the sink removed. It proves that the remaining log is complete. */
+/**
+ * Builds the entry that records which rotated files the sink removed, so that the rest of the log can still be verified
+ * as complete.
+ */
 export function removalEntry(
   { keptFrom, from, to }: Removal,
   at: { seq: number; storedAtNs: bigint; stream: string },
@@ -47,8 +49,9 @@ function entryOf(event: AuditEvent, at: { seq: number; storedAtNs: bigint }, for
 }
 
 /**
- * Opens the log where the last writer left off, and records any gaps: messages acknowledged before this file began, and
- * a change of stream or numbering. This includes gaps that the last writer was killed before recording.
+ * Opens the log where the last writer left off, and records any gaps, including those that the last writer had no time
+ * to record. A gap is caused by messages that were acknowledged before this file began, by a new stream, or by reused
+ * sequence numbers.
  * @throws file system errors
  */
 export async function openLog(

@@ -14,7 +14,6 @@ import { type LogFormat, lineOf } from './line-format.ts';
 /** An inclusive range of sequence numbers that have not arrived. */
 export type Hole = { from: number; to: number };
 
-/** The actions to take for one batch. */
 export type Plan = {
   entries: Entry[];
   poison: { delivery: Delivery; reason: DeadLetterReason; detail: string; index: number }[];
@@ -26,8 +25,8 @@ export type Plan = {
 type PlanOptions = { format: LogFormat; filter?: EventFilter | undefined; seen?: SeenIds };
 
 /**
- * Plans a batch in stream order. It skips messages that the file already has (under any sequence number), turns events
- * into lines, sets invalid events aside, and stops at a hole.
+ * Plans a batch in stream order. It skips messages that are already in the file (under any sequence number), formats
+ * events as lines, sets invalid events aside, and stops at the first hole.
  */
 export function planBatch(
   batch: readonly Delivery[],
@@ -83,8 +82,8 @@ function entryOf(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan
 }
 
 /**
- * Finds an old sequence number with a newer time, which means that the stream lost its latest messages or was
- * recreated, and is reusing numbers.
+ * Finds a message with an old sequence number but a newer timestamp. That means the stream is reusing numbers, because
+ * it was recreated or lost its latest messages.
  */
 export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint): Delivery | undefined {
   return batch.find(({ seq, storedAtNs }) => seq <= point.seq && storedAtNs > point.storedAtNs);
@@ -103,19 +102,19 @@ export function lostOf(hole: Hole, { ackedSeq, stream }: ConsumerState): Hole | 
 
 /** Detects messages that the stream has stored twice. */
 type SeenIds = {
-  /** Whether a message with the same ID has arrived under another sequence number. If not, remembers this one. */
+  /** Whether a message with the same ID has already arrived under another sequence number. New IDs are remembered. */
   isRepeated(delivery: Pick<Delivery, 'seq' | 'msgId'>): boolean;
 };
 
 /**
- * More messages than all publishers together send between a lost acknowledgement and the retry. The IDs take about 15
- * MB.
+ * This must exceed the number of messages that all publishers can send between a lost acknowledgement and its retry.
+ * The IDs take about 15 MB.
  */
 const MAX_IDS = 100_000;
 
 /**
- * The stream drops a message whose ID it has seen in the last two minutes. After a restart, though, it only knows the
- * IDs of the messages it still holds, not those that the file has consumed, so a resent record would be written twice.
+ * Catches duplicates that the stream misses. The stream normally drops a message whose ID it has seen in the last two
+ * minutes, but a restart makes it forget the IDs of consumed messages, so a resent record would be written twice.
  * @param limit the maximum number of IDs to remember. At least the newest half are always kept
  */
 export function createSeenIds(limit = MAX_IDS): SeenIds {

@@ -66,7 +66,7 @@ async function remove(
     ));
   const logs = expired.flatMap(({ log, gz }) => [log ?? [], gz ?? []].flat());
   for (const file of logs) await rm(file, { force: true });
-  // If the disk was full, it has room for the record now.
+  // If the first attempt failed on a full disk, removing the logs has made room.
   if (!told) await record(removal);
   for (const { journal } of expired) if (journal !== undefined) await rm(journal, { force: true });
   return logs.map((file) => path.basename(file));

@@ -65,8 +65,8 @@ export async function recover(
 }
 
 /**
- * Checks whether a log belongs to its journal, by inode or, after a restore from a backup, by its lines. A backup
- * copies the log before its journal, so the end of the log may be missing.
+ * Checks whether a log belongs to a journal. It compares inodes first, and falls back to comparing lines in case the
+ * files were restored from a backup. A backup copies the log before its journal, so the end of the log may be missing.
  */
 async function fitOf(
   { inode, size }: { inode: string; size: number },
@@ -78,7 +78,7 @@ async function fitOf(
   return size >= end ? 'all' : 'beginning';
 }
 
-/** A kill between the two renames of a rotation leaves the journal renamed but not the log. */
+/** Finishes a rotation that was killed after renaming the journal but before renaming the log. */
 async function finishRotation(logPath: string, names: FileNames): Promise<void> {
   const newest = (await names.list()).at(-1);
   if (newest?.journal === undefined || newest.log !== undefined || newest.gz !== undefined) return;
@@ -114,7 +114,10 @@ async function resume(
   return { log, journal: handle, inode, end, journalEnd: journal.size, point, previous };
 }
 
-/** Starts a new log and journal. A non-empty file at the log's path has no journal, so it is renamed first. */
+/**
+ * Starts a new log and journal. Any non-empty file already at the log's path is moved aside first, since it has no
+ * journal.
+ */
 export async function begin(
   logPath: string,
   names: FileNames,

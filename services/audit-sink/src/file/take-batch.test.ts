@@ -112,7 +112,8 @@ test('waits for messages that may still arrive', async () => {
 test('does not mistake an old message for a new one after the clock is set back', async () => {
   const { takeAt, written } = await prepare(0);
   assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70]), ['done', 'done', 'done']);
-  // The acknowledgement was lost, so they are redelivered. Only their numbers show that they precede the last one.
+  // The acknowledgement was lost, so these are redelivered. Their timestamps look newer than the last record's, but
+  // their sequence numbers are lower.
   assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70], [24, 71]), [
     'done',
     'done',
@@ -128,7 +129,7 @@ test('detects a stream that lost its latest messages from the times of its reuse
   assert.deepEqual(await takeAt([22, 900], [23, 901]), ['done', 'done']);
   assert.deepEqual(await writtenBefore(), ['e21', 'e22', 'e23']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23']);
-  // The number was reused, and its second use counts.
+  // These sequence numbers were reused, so they are matched against their latest use.
   assert.deepEqual(await takeAt([22, 900], [23, 901], [24, 902]), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23', 'e24']);
 });

@@ -13,7 +13,7 @@ import type { Writer } from './writer.ts';
 export type BatchTakerOptions = {
   format: LogFormat;
   filter?: EventFilter | undefined;
-  /** An operator has accepted that records up to this sequence number may be missing. */
+  /** The sequence number up to which an operator has accepted missing records. */
   acceptGapTo: number;
 };
 
@@ -29,7 +29,8 @@ type Deps = {
 const NAME = 'file';
 const HOLE_RETRY_MS = 250;
 /**
- * Messages held by a dead writer are redelivered after the consumer's ack wait, so a hole that lasts longer is a loss.
+ * How long to wait before treating a hole as a loss. Messages held by a dead writer would have been redelivered by
+ * then.
  */
 const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 

@@ -9,7 +9,8 @@ const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
 export type Persister = ReturnType<typeof createPersister>;
 
 /**
- * Serializes operations on the files, and waits out a full disk instead of returning the batch.
+ * Serializes operations on the files. If the disk is full, it waits for space rather than handing the batch back to the
+ * stream.
  * @param requireLock throws if another process may be writing. Called before every operation
  */
 export function createPersister(telemetry: Telemetry, requireLock: () => void) {
@@ -28,7 +29,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
     inTurn,
     idle: () => turn,
     /**
-     * Retries until the work succeeds. The messages stay held meanwhile, which preserves their order.
+     * Retries until the work succeeds. The sink holds on to the messages in the meantime, so they stay in order.
      * @throws if the signal aborts or the lock is lost
      */
     async persist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
@@ -48,7 +49,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
         }
       }
     },
-    /** Reports a hole that blocks writing until it is accepted. Pass undefined to clear it. */
+    /** Reports a hole that blocks writing until an operator accepts it. Pass undefined to clear it. */
     refuse(hole: Hole | undefined) {
       const why = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
       if (hole !== undefined && why !== refused) {

@@ -58,7 +58,7 @@ test('a write that succeeds while the log is being deleted ends up in a file tha
       deleted.push(readFileSync(handle, 'utf8'));
       closeSync(handle);
     } catch {
-      // The log briefly does not exist between two files.
+      // During a rotation, the log briefly does not exist.
     }
     await writing;
   }

@@ -19,7 +19,7 @@ export type WriterOptions = {
   maxBytes: number;
   /** Whether `append` syncs the log and the journal to disk before it returns. */
   sync: boolean;
-  /** The search cache to update with the locations of routine records. */
+  /** The search cache, which is told where routine records are written. */
   known?: KnownStretches;
   onRotated: (file: string) => void;
   /** Called when another program has moved, deleted, truncated or appended to the log. */
@@ -39,7 +39,7 @@ export type Writer = {
    * the rest.
    */
   append(entries: Entry[]): Promise<void>;
-  /** Starts a new file at a different stream position, because the old numbering has ended. */
+  /** Starts a new file at the given stream position, for when the stream's sequence numbers have been reset. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
   /** Records the lines that were lost from a log that was truncated or missing at startup. */
   noteLoss(): Promise<void>;
@@ -54,7 +54,7 @@ type State = {
   torn: boolean;
   /** Gap records about the file itself, which are written before anything else. */
   notes: Entry[];
-  /** Set while the files are closed and their successors could not be created, for example on a full disk. */
+  /** Set when the old files are closed but the new ones could not be created, for example on a full disk. */
   beginNext?: (() => Promise<void>) | undefined;
 };
 
@@ -114,7 +114,7 @@ async function rotate(state: State, options: WriterOptions, point: ChainPoint): 
   if (state.torn) await cut(state.files);
   const rotated = names.rotatedAt(nextStamp(await names.list(), Date.now()));
   const journal = names.journalOf(rotated);
-  // With this order, a kill between the renames leaves a recognizable state that the next start repairs.
+  // Rename the journal first, so that the next start can recognize and finish an interrupted rotation.
   await rename(names.journal, journal);
   await rename(options.path, rotated);
   await syncFolder(names.dir);

@@ -27,7 +27,7 @@ export function parseLoosely(text: string): unknown {
 
 /**
  * Converts the result of `parseLoosely` to a Value. Lone surrogates become U+FFFD, out-of-range numbers become strings,
- * and excessive nesting becomes a placeholder. That is good enough, because an external request's body is recorded only
+ * and excessive nesting becomes a placeholder. The loss is acceptable because these request bodies are only recorded
  * for people to read.
  */
 export function normalise(parsed: unknown, maxDepth: number): Value {
@@ -53,8 +53,8 @@ export type IngestedItem =
 const MAX_DEPTH = 500;
 const MAX_EVENT_BYTES = LIMITS.auditIngestEventBytes;
 /**
- * Errors that our strict parser raises for JSON that Kubernetes accepts from its clients. One such body must not cause
- * the whole list to be lost.
+ * Errors that our strict parser raises for JSON that Kubernetes accepts. One such request body must not cost us the
+ * whole list.
  */
 const NORMALISED: ReadonlySet<string> = new Set([
   'duplicate_key',
@@ -64,8 +64,8 @@ const NORMALISED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Parses an audit.k8s.io/v1 EventList from kube-apiserver's webhook. Its items have no kind or apiVersion, so both are
- * added to match the API server's own log.
+ * Parses an audit.k8s.io/v1 EventList from kube-apiserver's webhook. The items arrive without `kind` and `apiVersion`,
+ * so both are added to match the API server's own log.
  * @throws ColonnadeError `bad_request` if the body is not an EventList of this version
  */
 export function parseEventList({ text: body, slimmed }: SlimList, cluster: string): IngestedItem[] {

@@ -99,7 +99,7 @@ export async function startIngest(
       const status = STATUS[error.code] ?? 500;
       deps.telemetry.ingestAnswered(status);
       deps.telemetry.ingestFailed(error);
-      // The unread rest of the body would tie up the connection.
+      // Close the connection, or the unread part of the body would tie it up.
       if (!request.complete) response.setHeader('connection', 'close');
       if (status === 429 || status === 503) response.setHeader('retry-after', '1');
       if (status === 405) response.setHeader('allow', 'POST');
@@ -175,7 +175,7 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<Sli
     size += part.length;
     parts.push(part);
     if (size <= maxBytes) continue;
-    // An API server drops a rejected list, so drop bodies instead of rejecting it.
+    // Drop the events' bodies to make the list fit, because the API server would discard a rejected list.
     slimmer ??= createListSlimmer(maxBytes);
     for (const waiting of parts.splice(0)) slimmer.write(waiting);
   }

@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 export type SlimList = {
   /** The list's JSON, with `null` in place of each dropped body. */
   text: Buffer;
-  /** The indexes of the events that lost a body. */
+  /** The indexes of the events that had a body dropped. */
   slimmed: ReadonlySet<number>;
 };
 

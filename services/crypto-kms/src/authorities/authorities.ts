@@ -23,7 +23,7 @@ export type Authorities = {
   rotate(name: string, step: number): Promise<Authority>;
 };
 
-/** @param entries undefined if there is no root key, like `keyring` */
+/** @param entries undefined if there is no root key */
 export function createAuthorities(
   entries: Entries | undefined,
   keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,

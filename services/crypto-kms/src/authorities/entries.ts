@@ -16,7 +16,7 @@ const zEntry = z.strictObject({
   ...AUTHORITY_RULES,
   state: z.enum(AUTHORITY_STATES),
   step: int({ min: 1 }),
-  /** The first root is the one that signs. */
+  /** The first root is used for signing. */
   roots: z.array(z.strictObject({ cert: z.string(), key: zSealedKey })).min(1),
 });
 type Entry = z.output<typeof zEntry>;
@@ -106,7 +106,7 @@ function placeOf({ name, step }: Pick<Entry, 'name' | 'step'>): string {
   return `${GROUP}/${name}.${String(step).padStart(6, '0')}.json`;
 }
 
-/** Binds a key to its certificate and allowed names, so that editing the entry can't widen them. */
+/** Binds a key to its certificate and allowed names, so that nobody can allow more names by editing the entry. */
 function contextOf({ name, hosts, names }: Pick<Entry, 'name' | 'hosts' | 'names'>, cert: string): string {
   return `authority:${name}:${hash('sha256', JSON.stringify([hosts, names, cert]))}`;
 }

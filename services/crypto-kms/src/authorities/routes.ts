@@ -4,7 +4,7 @@ import { auditedChange } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Authorities } from './authorities.ts';
 
-/** Changing a CA requires an admin's grant, so a compromised pillar-api can't widen its allowed names. */
+/** Changing a CA requires an admin's grant, so that a compromised pillar-api can't add to the CA's allowed names. */
 export function authorityRoutes(authorities: Authorities, guard: GrantGuard): Route[] {
   return [
     route(kmsListAuthorities, async () => ({ authorities: await authorities.list() })),

@@ -35,7 +35,7 @@ function killGroup(leader: number): void {
   try {
     process.kill(-leader, 'SIGKILL');
   } catch (thrown) {
-    // The group may be gone already, if a daemon that left it is keeping the output open.
+    // The process group may already be gone, with the output held open by a daemon that left the group.
     if ((thrown as NodeJS.ErrnoException).code !== 'ESRCH') throw thrown;
   }
 }

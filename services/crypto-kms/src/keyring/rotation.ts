@@ -15,12 +15,12 @@ export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
   /** The age at which the key is rotated. If undefined, it is only rotated manually. */
   maxAgeMs: number | undefined;
-  /** Wraps each action, which runs only if it can be audited. */
+  /** Audits each action. An action that can't be audited doesn't run. */
   record: RecordOwnAct;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;
   onErased: (version: KeyVersion) => void;
-  /** Called in each round, with the number of encryptions of each version. */
+  /** Called in each round with the versions and their encryption counts. */
   onUsed: (versions: readonly KeyVersion[]) => void;
 };
 

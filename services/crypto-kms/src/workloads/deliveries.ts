@@ -12,7 +12,7 @@ type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard
 };
 
 /**
- * Routes that deliver a task's tokens to its minions. The task's creator permits this once, and masters can then fetch
+ * Routes that deliver a task's tokens to its minions. Once the task's creator has permitted delivery, masters can fetch
  * tokens until the task ends.
  */
 export function deliveryRoutes(deps: DeliveryDeps): Route[] {
@@ -63,8 +63,8 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
 }
 
 /**
- * The permit is the MAC of a SHA-512 digest, because pillar-api can request the MAC of any SHA-256 digest and could
- * otherwise forge it.
+ * Computes a delivery permit as the MAC of a SHA-512 digest. SHA-256 would let pillar-api forge permits, because it can
+ * request the MAC of any SHA-256 digest.
  */
 function permitOf(mac: Mac, asked: Ungranted<typeof kmsPermitDelivery.request>): string {
   const { task, template, audience, algorithm } = asked;

@@ -81,8 +81,8 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
 }
 
 /**
- * Makes revocation also delete the enrolment's key, because a revocation is forgotten after a year but a key never
- * expires.
+ * Wraps `revocations` so that revoking an enrolment also deletes its key. Revocations are forgotten after a year, but
+ * keys never expire.
  */
 export function deletingHostKeys(state: State, revocations: Revocations): Revocations {
   return {

@@ -52,14 +52,14 @@ export function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'worklo
   return { username: sub, groups: [GROUP_OF[workload.kind]] };
 }
 
-/** Routes that issue and renew workload identities and enrol hosts. */
 export function workloadRoutes(deps: IdentityDeps): Route[] {
   return [issueTaskRoute(deps), renewRoute(deps), makeEnrolmentRoute(deps), ...hostRoutes(deps)];
 }
 
 /**
- * Requires a grant from the task's creator, so pillar-api can't issue an identity with its own credentials alone. The
- * grant's user becomes the owner, so a task never gets the template defaults that another user saved.
+ * The route that issues a task's identity. It requires a grant from the task's creator, so pillar-api's own credentials
+ * are not enough. The grant's user becomes the task's owner, so a task never gets template defaults that another user
+ * saved.
  */
 function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   return route(kmsIssueTask, (message, call) => {
@@ -190,8 +190,8 @@ type WorkloadOpenDeps = {
 };
 
 /**
- * Decrypts a workload's secrets on the authority of its own token, without trusting pillar-api. Unknown and ended tasks
- * are refused, and so is every task while the task states are unavailable.
+ * Decrypts a workload's secrets based on its own token, without trusting pillar-api. It refuses tasks that are unknown
+ * or have ended, and refuses all tasks while their states are unavailable.
  */
 export function openForWorkloadRoute({
   keys,

@@ -51,8 +51,8 @@ test('publishes a new key before it signs, and the old one until its last token 
   assert.equal(await signer(), first);
   world.clock.ms += 59_999;
   assert.equal(await signer(), first);
-  // A replica whose clock is a second slow would still sign with the old key. Even that token must verify everywhere
-  // until it expires.
+  // A replica whose clock is a second slow would still sign with the old key, and its tokens must verify everywhere
+  // until they expire.
   const last = await one.tokens.issue(TASK);
   world.clock.ms += 1;
   assert.equal(await signer(), next);

@@ -11,7 +11,6 @@ import { shareRun } from '@colonnade/service-kit';
 import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { calculateJwkThumbprint } from 'jose';
 
-/** A signing key, and the version it is derived from. */
 type VersionKey = SigningKey & { version: number };
 
 /** The keys that sign workload tokens. Each version has one key per algorithm. */
@@ -35,7 +34,7 @@ export type SigningKeys = {
 
 /** How long a version stays published after it signs its last token. */
 const PUBLISHED_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
-/** The longest it can take to notice that another replica has barred a version. */
+/** The maximum delay before this replica notices that another one has raised the minimum version. */
 const READ_AGAIN_MS = 1000;
 
 /**
@@ -112,9 +111,7 @@ function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
   };
 }
 
-/**
- * Whether a version must still be published. It stopped signing as soon as any of the `later` versions became active.
- */
+/** Whether a version must still be published. A version stops signing as soon as any `later` version becomes active. */
 function isPublished(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
   if (one.state === 'destroyed') return false;
   return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + PUBLISHED_AFTER_MS;
@@ -177,7 +174,7 @@ export async function deriveP256(seed: KeyObject): Promise<SigningKey> {
   }
 }
 
-/** (wide mod (n-1)) + 1, 32 bytes, big-endian. */
+/** Computes (wide mod (n-1)) + 1 as 32 big-endian bytes. */
 export function toScalar(wide: Uint8Array): Buffer {
   const number = (BigInt(`0x${Buffer.from(wide).toString('hex')}`) % (P256_ORDER - 1n)) + 1n;
   return Buffer.from(number.toString(16).padStart(64, '0'), 'hex');

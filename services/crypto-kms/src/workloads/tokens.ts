@@ -33,7 +33,8 @@ export type IssueOptions = {
 };
 
 /**
- * `gen` is the key version that started the token's chain of renewals, capped at the version that signed this token.
+ * `gen` is the key version that signed the first token in a chain of renewals. It is capped at the version that signed
+ * the current token.
  */
 type KnownWorkload = WorkloadIdentity & { gen: number };
 
@@ -42,8 +43,8 @@ export type WorkloadTokens = {
   issue(workload: Workload, options?: IssueOptions): Promise<Issued>;
   /**
    * Checks the signature, claims and revocation status of a token addressed to Colonnade. Use `TaskView` to check that
-   * its task is still active. A token that descends from one signed by a barred key is refused too, or a forged token
-   * could be renewed forever.
+   * its task is still active. A token is also refused if its chain of renewals began with a key below the minimum
+   * version, because a forged token could otherwise be renewed forever.
    * @throws ColonnadeError `unauthorized`, `unavailable`
    */
   verify(token: string): Promise<KnownWorkload>;
@@ -112,7 +113,7 @@ const zEnrolment = z.strictObject({
  */
 export type Enrolments = {
   /**
-   * @returns the one-time token, of which only a hash is stored
+   * @returns the one-time token. Only its hash is stored
    * @throws ColonnadeError `conflict` if the sid already exists
    */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;

@@ -18,7 +18,6 @@ import { loadRsaKey } from './rsa-keys.ts';
 import { createSigningKeys, type SigningKey } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
 
-/** The stored state needed to issue workload identities. */
 type WorkloadState = {
   keyring: Keyring | undefined;
   enrolments: Enrolments;

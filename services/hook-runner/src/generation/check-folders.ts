@@ -5,13 +5,13 @@ import { minionNamed, nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { listFolders, policyFolders, readDigest, repairFolders } from './policy-folders.ts';
 
-/** How many folders are checked at once, and how many are checked between progress lines in the log. */
+/** How many folders are checked at once. */
 const AT_ONCE = 8;
 const LOG_EVERY = 2000;
 
 /**
- * Runs before the first generation. Completes interrupted swaps, and touches each minion whose folder differs from the
- * store, which happens if the power failed before the folder reached the disk or if someone removed it.
+ * Runs before the first generation. It completes interrupted swaps, and touches each minion whose folder doesn't match
+ * the store. That happens if the power failed before the folder was written to disk, or if someone removed the folder.
  * @throws ColonnadeError `conflict` if another runner is now the leader
  */
 export async function checkFolders(

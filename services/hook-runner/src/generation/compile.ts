@@ -71,8 +71,7 @@ export async function compileMinions(
 }
 
 /**
- * A merger returns results in order, for as many minions as fit in one message. The next request, to any merger, asks
- * for the rest.
+ * A merger returns results in order for as many minions as fit in one message, so keep requesting the remaining ones.
  */
 async function compileBatch(
   bus: Requester,
@@ -88,7 +87,7 @@ async function compileBatch(
   }
 }
 
-/** @returns results for a prefix of `minions`, at least one. If the request fails, every minion gets its error. */
+/** @returns results for the first one or more of `minions`. If the request fails, every minion gets the error. */
 async function askMerger(
   bus: Requester,
   minions: readonly TouchedMinion[],

@@ -93,8 +93,8 @@ export async function generate(
 }
 
 /**
- * A minion that was deleted and registered again keeps its folder, but the deletion hooks may have changed that folder,
- * so rewrite it.
+ * Forces a rewrite for minions that were deleted and then registered again. They keep their folders, but the deletion
+ * hooks may have changed the contents.
  */
 function rewriteRecreatedMinions(
   { gone }: Pending,
@@ -174,7 +174,10 @@ async function writeUpdated(
   if (record.status === 'failed') await writeFailure(files, record.id, messageOf(record));
 }
 
-/** If the refresh hook fails, this queues the refresh itself, so that Salt still learns about the new policies. */
+/**
+ * Runs the hooks at the end of a generation. If the refresh hook fails, the refresh is queued directly, so that Salt
+ * still learns about the new policies.
+ */
 async function runEndHooks(
   { id, endedAt, status, updated: names }: GenerationRecord,
   updated: readonly TouchedMinion[],

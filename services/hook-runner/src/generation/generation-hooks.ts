@@ -5,7 +5,7 @@ import { explainFailure, type RunResult } from '../run/run-hooks.ts';
 import type { Runner } from '../runner.ts';
 import { nameOf } from '../store/touches.ts';
 
-/** The reason why hooks vetoed the action, or undefined if they did not. */
+/** The reason that hooks vetoed the action, or undefined if they did not. */
 type Refusal = string | undefined;
 
 /** The outcome of the hook that tells Salt to refresh pillars. `off` means that the hook is disabled or missing. */
@@ -18,7 +18,6 @@ export type GenerationHooks = {
     generation: string,
     parameters?: Readonly<Record<string, string>>,
   ): Promise<Refusal>;
-  /** Runs the hooks at the end of a generation. */
   end(
     event: 'policy-generation-finished' | 'policy-generation-failed',
     generation: string,

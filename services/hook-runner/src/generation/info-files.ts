@@ -50,7 +50,10 @@ export async function writeNodeIds(files: InfoFiles, text: string): Promise<void
   await replaceKeepingOld(files.nodeIds, text);
 }
 
-/** Writes one `master/minion` line per minion. Neither ID can contain a newline or start with `#`. */
+/**
+ * Writes one `master/minion` line per minion. No escaping is needed, because IDs cannot contain a newline or start with
+ * `#`.
+ */
 export async function writeMinions(
   files: InfoFiles,
   generation: string,

@@ -31,7 +31,8 @@ type StepDeps = Omit<ActivationContext, 'stateDir' | 'hooksTime'> & {
 };
 
 /**
- * Creates the step that compares compiled minions with their active policies, logs how many changed, and writes those.
+ * Creates the step that compares each minion's compiled policies with its active ones, logs how many changed, and
+ * writes the changed ones.
  */
 export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;

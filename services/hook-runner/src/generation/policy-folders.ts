@@ -41,7 +41,7 @@ export async function readOrigin(folder: string): Promise<Origin> {
   return parseOrigin(await readFile(path.join(folder, ORIGIN_FILE)).catch(() => undefined));
 }
 
-/** Empty for a missing or damaged file. */
+/** Returns an empty object if the file is missing or damaged. */
 export function parseOrigin(text: Uint8Array | undefined): Origin {
   try {
     return text === undefined ? {} : decode(zOrigin, text);
@@ -105,7 +105,8 @@ async function removePolicies(folder: string): Promise<void> {
 }
 
 /**
- * Encrypting a pillar or field purges its earlier values, so this removes an archive that may still hold the plaintext.
+ * Removes the archive if it may hold plaintext that has since been encrypted, because encrypting a pillar or field must
+ * purge its earlier values.
  * @param text the active pillar
  */
 export async function dropUnsealed({ archive }: PolicyFolders, text: string): Promise<void> {
@@ -120,12 +121,12 @@ export async function dropUnsealed({ archive }: PolicyFolders, text: string): Pr
 /** Completes an interrupted swap, and discards new policies that were never approved. */
 export async function repairFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(isThere));
-  // An archive without active policies only occurs in the middle of a swap, so the new policies were approved.
+  // An archive without active policies means that a swap was interrupted, so the new policies had already been
+  // approved.
   if (!hasCurrent && hasArchive) return await rename(hasNext ? next : archive, current);
   if (hasNext) await rm(next, { recursive: true, force: true });
 }
 
-/** Lists every minion that has a folder. */
 export async function listFolders(stateDir: string): Promise<{ master: string; id: string }[]> {
   const share = path.join(stateDir, 'share');
   const found: { master: string; id: string }[] = [];

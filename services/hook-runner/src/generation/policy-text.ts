@@ -10,8 +10,8 @@ export type CompiledPillar = {
 type Pillar = { readonly [name: string]: Value };
 
 /**
- * Returns the text of a minion's policy file, and the digest of `contentOf` that is used to compare policies. Each
- * value is serialized once for both.
+ * Returns the text of a minion's policy file, and a digest of its `contentOf` for comparing policies. Each value is
+ * serialized only once.
  */
 export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: string; digest: string } {
   const sealed = new Set(secrets);

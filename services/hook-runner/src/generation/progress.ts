@@ -4,7 +4,7 @@ import type { GenerationStore } from '../store/generation-store.ts';
 import type { Pending } from '../store/touches.ts';
 import type { Stopwatch } from './step-times.ts';
 
-/** The state of a running generation, which updates the minion counts as it goes. */
+/** The state of a running generation. The minion counts are updated as it runs. */
 export type Progress = {
   id: string;
   pending: Pending;

@@ -214,7 +214,7 @@ describe('activating policies in a batch', () => {
     const store = world.open();
     await world.stepOf(store).take(compiled('plain'));
     const sealed = compiled(SEALED, ['v']);
-    // Swap by hand, to simulate a crash right after the swaps.
+    // Swap the folders directly, to simulate a crash right after the swaps.
     const { swapFolders, writeNext } = await import('./policy-folders.ts');
     const { policyOf } = await import('./policy-text.ts');
     store.beginSwap(IDS.map(minionOf));

@@ -39,7 +39,7 @@ export type Failure = { minion: MinionName; reason: string; retryable: boolean; 
 export type NodeHooks = { ready: boolean; finished: boolean };
 
 /**
- * An unusable folder fails only its own minion.
+ * Runs `work` on each minion. An unusable folder fails only the minion that it belongs to.
  * @returns the minions for which `work` returns true
  */
 type FilterMinions = (
@@ -116,7 +116,8 @@ function writeNextOf({ minion, text, origin }: NewPolicy, putting: ActivationCon
 }
 
 /**
- * After a takeover, writes the policies that the previous leader already reported. These need no hooks and no refresh.
+ * After a takeover, writes the policies that the previous leader already reported, without running hooks or refreshing
+ * Salt.
  * @returns the remaining minions, including those whose folder holds different policies
  */
 async function rebuildReported(
@@ -145,8 +146,8 @@ async function rebuildReported(
 }
 
 /**
- * Waits until the standbys can serve these policies, because they could not be recomputed if a later change were
- * vetoed.
+ * Waits until the standbys can serve these policies. If a later change were vetoed, a standby would have no way to
+ * recompute them.
  * @returns the minions that can be activated. The others are added to `refused`.
  */
 async function shareWithStandbys(
@@ -183,7 +184,7 @@ async function isInForce(next: NewPolicy, putting: ActivationContext): Promise<b
 }
 
 /**
- * Returns the reason, if any, why a minion's new policies cannot be activated. As in Rudder, a hook's veto is not
+ * Returns the reason, if any, that a minion's new policies cannot be activated. As in Rudder, a vetoed minion is not
  * retried until something changes.
  */
 async function refusalOf(

@@ -5,7 +5,8 @@ import { folderFaultOf, listFolders, policyFolders, removeFolders } from './poli
 import type { Failure } from './put-policies.ts';
 
 /**
- * The stream keeps deletion events for seven days, so an orphaned folder is removed if none has arrived after eight.
+ * How long to keep an orphaned folder while waiting for its deletion event. The stream keeps events for seven days, so
+ * none will arrive after eight.
  */
 const LOST_MS = 8 * 86_400_000;
 

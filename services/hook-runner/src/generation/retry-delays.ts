@@ -8,7 +8,7 @@ export type Pause = { atMostMs: number; atLeastMs: number; failures: number };
 /** The first delay after a failure that may be temporary. */
 export const RETRY_MS = 5000;
 const LONGEST_MS = 10 * 60 * 1000;
-/** From the second failure on, even a new change has to wait before it triggers a generation. */
+/** After two or more failures, even a new change must wait this long to trigger a generation. */
 const AFTER_CHANGE: Backoff = { firstMs: 5000, maxMs: 60_000 };
 
 /**
@@ -24,7 +24,7 @@ export function pauseAfterFailure(failures: number, firstMs: number, chance: num
 
 /**
  * Returns the delay before retrying a minion that has failed `tries` times. Other minions do not wait for it.
- * @param chance a number from 0 to 1 that all minions in a generation share, so that they are retried together
+ * @param chance a random number from 0 to 1. All minions in a generation share it, so that they are retried together
  */
 export function retryInMs(tries: number, chance: number): number {
   return growingMs(tries, RETRY_MS, chance);

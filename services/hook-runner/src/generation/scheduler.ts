@@ -68,7 +68,7 @@ export function createScheduler(
       takeChanges();
       return { pauseMs: Math.min(dueInMs, LOOK_EVERY_MS) };
     }
-    // Count the totals during the debounce. They stay valid unless another change arrives.
+    // Count the estate's totals during the debounce delay. They stay valid unless another change arrives.
     const changesBefore = changes;
     const early = findTotals(parts.bus);
     await pause(config.generationDebounceMs, stop.taking);
@@ -105,7 +105,7 @@ export function createScheduler(
 type Failure = { why: string; initialMs: number };
 
 /**
- * @returns the reason if the whole generation must be retried. Individual minions that failed have their own retry
+ * @returns the failure if the whole generation must be retried. Individual minions that failed have their own retry
  * delays.
  */
 async function generateOnce(...asked: Parameters<typeof generate>): Promise<Failure | undefined> {

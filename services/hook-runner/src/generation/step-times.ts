@@ -43,7 +43,6 @@ export function createStopwatch() {
         add(step, startedMs);
       }
     },
-    /** The most recently started step. */
     current: () => current,
     /** The milliseconds spent in each step, and in total so far. */
     steps: () => ({ steps: [...steps], totalMs: performance.now() - beganMs }),

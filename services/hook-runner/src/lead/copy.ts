@@ -24,7 +24,7 @@ const RELEASE_MS = 2000;
 /** The leader's copy of its store in HOOK_HISTORY. */
 export type Copy = AsyncDisposable & {
   /**
-   * Resolves when the stream has every change made so far.
+   * Resolves once all changes so far are stored in the stream.
    * @throws ColonnadeError `unavailable` if leadership ends first
    */
   flush(): Promise<void>;
@@ -108,8 +108,8 @@ function entryOf({ table, id, payload }: HistoryRow): Entry {
 }
 
 /**
- * Reads the next page of rows from the copy, with the last sequence number.
- * @returns undefined if there are no more
+ * Reads the next page of rows from the copy, along with the page's last sequence number.
+ * @returns undefined if there are no more rows
  */
 export async function readRows(
   bus: Bus,
@@ -147,7 +147,7 @@ export async function trackChanges({ bus, store, lease, telemetry }: CopyParts):
   });
 }
 
-/** Any NATS server can answer a read, even one that is still catching up. */
+/** The error for a stale read. Any NATS server can answer a read, even one that is still catching up. */
 export function serverLags(): ColonnadeError {
   return new ColonnadeError('unavailable', `a NATS server has not caught up on ${HOOK_HISTORY_STREAM} yet`);
 }

@@ -31,7 +31,7 @@ const DYING_LOOK_MS = 5;
 
 /**
  * `lost` is aborted when another process may be the leader, or when the lock file or database has been moved. `isHeld`
- * checks this immediately.
+ * checks the same conditions on demand.
  */
 export type Lead = Pick<Hold, 'lost' | 'isHeld'> & { store: RunStore };
 
@@ -86,7 +86,10 @@ export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<v
   await parts.work(lead);
 }
 
-/** Without the stream there is no lease, so the best a runner can do is wait while another one is consuming events. */
+/**
+ * Waits while another runner is consuming events. This is the best available safeguard when there is no history stream,
+ * and therefore no lease.
+ */
 async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortSignal): Promise<void> {
   const readers = watchReaders(bus);
   for (let isTold = false; !signal.aborted; isTold = true) {
@@ -97,8 +100,8 @@ async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortS
 }
 
 /**
- * Identifies the lock by its file and the running kernel, so that a copy of the folder or of the machine gets a
- * different name.
+ * Names the lock after its file and the kernel's boot ID, so that a copy of the folder or the machine gets a different
+ * name.
  */
 function nameLock(file: string): string {
   try {

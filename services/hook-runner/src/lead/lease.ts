@@ -28,7 +28,7 @@ const zLease = z.object({
   host: z.string(),
   /** The lock that the leader holds. A process that acquires the same lock knows that the leader has exited. */
   lock: z.string(),
-  /** The state folder that the stream is a copy of. */
+  /** The name of the state folder that the stream mirrors. */
   folder: z.string(),
   /** Whether the stream has the accepted policies and the reported digests, which a standby needs. */
   has_policies: z.boolean(),
@@ -39,8 +39,8 @@ export type LeaseRecord = z.infer<typeof zLease>;
 export type SeenLease = LeaseRecord & { seq: number };
 
 /**
- * Any NATS server can answer, so the result may be stale. Only a successful conditional write proves that it was
- * current.
+ * Reads the lease. The result may be stale, because any NATS server can answer. Only a successful conditional write
+ * proves that it was current.
  */
 export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
   const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
@@ -49,7 +49,7 @@ export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
 }
 
 /**
- * A lease that this process holds. Its writes must not overlap, and they throw a ColonnadeError unless NATS confirms
+ * A lease that this process holds. Writes through it must not overlap, and throw a ColonnadeError unless NATS confirms
  * them.
  */
 export type HeldLease = Disposable & {
@@ -57,7 +57,7 @@ export type HeldLease = Disposable & {
   claimSeq: number;
   /** Aborted once another runner may be about to take over. */
   lost: AbortSignal;
-  /** Accurate even right after the process has stalled, before any timer has fired. */
+  /** Gives the right answer even just after the process has stalled, before any timer has fired. */
   isHeld(): boolean;
   renewIfDue(): Promise<void>;
   /** Changes the record, which makes the next renewal due immediately. */
@@ -104,7 +104,10 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
     expiry = expire();
     return true;
   };
-  /** Finds out who changed the lease: another runner, or one of our own writes whose acknowledgment was lost. */
+  /**
+   * Finds out whether the lease was changed by another runner, or by one of our own writes whose acknowledgment was
+   * lost.
+   */
   const explainRefusal = async (): Promise<never> => {
     const seen = await readLease(bus);
     if (seen !== undefined && seen.seq > seq) {

@@ -13,9 +13,9 @@ const MOST_LOOKS = TAKEOVER_MS / LOOK_EVERY_MS;
 export type Readers = 'now' | 'lately' | 'none';
 
 /**
- * Watches for another runner consuming events, to detect those that hold no lease: earlier releases, and runners
- * without the history copy. Such a runner has no open pull between batches or while it reconnects, so it counts as gone
- * only after it has been missing for as many consecutive polls as it was seen, up to TAKEOVER_MS.
+ * Detects runners that consume events without holding a lease: earlier releases, and runners with the history copy
+ * turned off. Such a runner has no open pull between batches or while it reconnects, so one missed poll proves nothing.
+ * The longer it was seen, the longer it must be missing to count as gone, up to TAKEOVER_MS.
  */
 export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
   let [sightings, misses] = [0, 0];

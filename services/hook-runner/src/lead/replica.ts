@@ -61,9 +61,9 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
 }
 
 /**
- * Empties the state folder. Old policies must not be served again, and may contain values that have since been
- * encrypted. They are kept only if the folder has lost its database, because they may then be the newest, and without
- * standbys there is no other copy.
+ * Empties the state folder. Old policies are removed because they must not be served again, and may contain values that
+ * have since been encrypted. The exception is a folder that has lost its database and has no standbys, since its
+ * policies may be the newest and only copy.
  */
 async function empty(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
   const isSuperseded = isShared || store.lineage.read().folder !== '';

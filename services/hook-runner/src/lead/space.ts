@@ -1,8 +1,8 @@
 import type { HistoryRow } from '../store/history-rows.ts';
 
 /**
- * Prune the history before the stream gets fuller than this, because a full stream drops its oldest messages regardless
- * of what they hold.
+ * History is pruned to keep the stream below this fraction of its limit, because a full stream drops its oldest
+ * messages no matter what they hold.
  */
 const FULL_SHARE = 0.8;
 /** Pruning frees this much extra space, so that it rarely has to run. */
@@ -22,7 +22,7 @@ type Stream = {
   dropHistory(bytes: number): Promise<boolean>;
 };
 
-/** Manages how the space in HOOK_HISTORY is divided. */
+/** Divides up the space in HOOK_HISTORY. */
 export function createSpace(firstMaxBytes: number, stream: Stream) {
   let maxBytes = firstMaxBytes;
   /** An upper bound on the stream's size. NATS is queried only when this suggests that the stream may be full. */

@@ -24,7 +24,7 @@ export type StandbyParts = {
   telemetry: Telemetry;
   /** Identifies the lock of the state folder, which this process holds. */
   lock: string;
-  /** Called after each poll with whether this runner could take over. */
+  /** Called after each poll. `canLead` says whether this runner could take over. */
   onLook(canLead: boolean): void;
 };
 
@@ -33,7 +33,10 @@ export type Claim = {
   folder: string;
   /** Whether the stream already has the policies. */
   hasPolicies: boolean;
-  /** Set if the previous leader used a different state folder. The replica still has to catch up to the claim. */
+  /**
+   * Set if the previous leader used a different state folder. The replica must still catch up to the point of the
+   * claim.
+   */
   replica: (Replica & { hasPolicies: boolean }) | undefined;
   /** Whether there was no lease before this claim. */
   isFirst: boolean;
@@ -85,7 +88,7 @@ function createPoll(parts: StandbyParts): () => Promise<Claim | NextRound> {
     const { folder, hasLedAlone } = store.lineage.read();
     const isOwn = !watch.isAlive() && (seen?.folder === folder || (hasLedAlone && !isStandby));
     if (seen !== undefined && !isOwn && (await replica.advance(seen.has_policies))) {
-      // Even a lone renewal counts as a page, so keep reading until a page is empty.
+      // Keep reading until a page comes back empty. Even a single lease renewal counts as a page.
       watch.endLook(calmLooks);
       return 'more';
     }
@@ -117,7 +120,7 @@ async function claim(
 ): Promise<Claim | undefined> {
   const own = store.lineage.read();
   const replica = seen && followed && { ...followed, hasPolicies: seen.has_policies };
-  // A replica takes this name only once it has caught up. Until then, a restart rebuilds it.
+  // A replica adopts the new folder name only once it has caught up, so a restart before then rebuilds it.
   const folder = replica === undefined ? store.lineage.name() : randomUUID();
   const hasPolicies = config.failover !== undefined && seen?.has_policies === true && !own.hasLedAlone;
   const record = { term: randomUUID(), host: hostname(), lock, folder, has_policies: hasPolicies };
@@ -154,7 +157,7 @@ function createWatch(lock: string) {
       isOutdated ||= silentMs >= UNLEASED_MS;
     },
     silentMs: () => silentMs,
-    /** Whether another process has written the lease while this one was watching. */
+    /** Whether another process has written the lease since this one started watching. */
     isAlive: () => isAlive,
     /** Whether a runner has led without the lease, in which case the policies in the stream may be stale. */
     isOutdated: () => isOutdated,

@@ -44,7 +44,10 @@ export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSig
   return copy;
 }
 
-/** Brings the policies in the stream in line with the setting. Standbys take over only when the lease says that it has them. */
+/**
+ * Shares the active policies through the stream if failover is configured, and withdraws them otherwise. Standbys take
+ * over only when the lease says that the stream has the policies.
+ */
 export async function sharePolicies({ config, store, telemetry }: Parts, claim: Claim): Promise<void> {
   if (claim.hasPolicies) return;
   const { shared } = store.generations;

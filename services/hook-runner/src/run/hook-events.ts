@@ -1,6 +1,5 @@
 import type { Timeouts } from './timeouts.ts';
 
-/** Describes an event that can have hooks. */
 export type HookEvent = {
   /** When the hooks run. This completes the sentence "These hooks run ...". */
   when: string;
@@ -53,8 +52,8 @@ const NODE_IDS = {
 };
 
 /**
- * Additions to Rudder's variables, whose IDs do not include the master. Failed generations get these too, since they
- * may have updated some minions.
+ * Variables that Rudder doesn't have. They are needed because Rudder's node IDs don't include the master. Hooks for
+ * failed generations get them too, since some minions may have been updated.
  */
 const UPDATED = {
   COLONNADE_NODES_PATH:

@@ -44,7 +44,6 @@ export type Hook = {
   unsafe: string | undefined;
 };
 
-/** A folder entry that is not a hook, and the reason. */
 export type Ignored = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
 type Listing = { hooks: readonly Hook[]; ignored: readonly Ignored[] };

@@ -18,8 +18,8 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /**
- * Terminates a process group with TERM, followed by KILL for anything still running after the grace period. The hook's
- * exit has not been observed yet, so its group ID cannot have been reused.
+ * Terminates a process group with TERM, followed by KILL for anything still running after the grace period. This is
+ * safe because we haven't seen the hook exit, so its group ID cannot have been reused.
  */
 export async function endGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;

@@ -26,7 +26,6 @@ export function judgeEnd({ code, signal }: ProcessEnd): { status: HookStatus; re
 type HookCommand = {
   /** The absolute path of the executable. */
   file: string;
-  /** The working directory. */
   folder: string;
   /** The complete environment. Nothing else is inherited. */
   env: Readonly<Record<string, string>>;
@@ -61,10 +60,11 @@ export type HookEnd = {
 type HookProcess = ChildProcessByStdio<null, Readable, Readable>;
 type ExitOutcome = { status: HookStatus; reason: string };
 
-/** How long to wait for a hook's output if a process that it left behind keeps its pipes open. */
+/** How long to wait for a hook's output when a background process that it started is holding the pipes open. */
 const DRAIN_MS = 250;
 /**
- * How long to wait after KILL. Only a process that is stuck in the kernel, such as on a dead disk, survives that long.
+ * How long to wait after KILL. A process survives this long only if it is stuck in the kernel, for example on a dead
+ * disk.
  */
 const GIVE_UP_MS = 5000;
 
@@ -142,8 +142,8 @@ function startFault(error: Error): string {
 }
 
 /**
- * Reports the start, and terminates the hook if that cannot be stored. Otherwise nothing would stop the hook if it hung
- * or if this process died.
+ * Reports that the hook has started, and terminates it if that cannot be recorded. Nothing could stop an unrecorded
+ * hook if it hung or if this process died.
  */
 async function reportStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
   const pid = child.pid as number;
@@ -156,7 +156,6 @@ async function reportStart(child: HookProcess, { graceMs }: HookCommand, watch: 
   }
 }
 
-/** Waits until the hook exits or is killed. */
 async function supervise(
   child: HookProcess,
   command: HookCommand,

@@ -63,8 +63,8 @@ function failureOf(result: RunResult): string {
 }
 
 /**
- * Describes a failed run, including the end of the hook's output or only its last line. That output can contain
- * anything.
+ * Describes a failed run, with the end of the hook's output or just its last line. The output may contain anything,
+ * including secrets.
  */
 export function explainFailure(result: RunResult, only?: 'last line'): string {
   const failed = failedHookOf(result);

@@ -2,7 +2,7 @@
 const UNITS: ReadonlyMap<string, number> = new Map(
   (
     [
-      // The documented names, and the short forms that Rudder's parser also knows.
+      // The documented names, plus the short forms that Rudder's parser accepts.
       [0.001, ['micro', 'micros', 'microsecond', 'microseconds', 'µs', 'μs']],
       [1, ['ms', 'milli', 'millis', 'millisecond', 'milliseconds']],
       [1000, ['s', 'sec', 'secs', 'second', 'seconds']],

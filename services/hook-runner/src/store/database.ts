@@ -12,7 +12,8 @@ export type Database = Disposable & {
 };
 
 /**
- * An `unsynced` transaction survives a process crash, but survives a power loss only after the next synced transaction.
+ * An `unsynced` transaction survives a process crash, but can be lost in a power failure until the next synced
+ * transaction commits.
  */
 export type Durability = 'synced' | 'unsynced';
 
@@ -67,8 +68,8 @@ function wrap(raw: DatabaseSync): Database {
 }
 
 /**
- * The previous release rejects a database with a higher `user_version`, but has to open this one after a downgrade. So
- * this number never changes: later migrations are purely additive, and the `migrated` table counts them.
+ * This number must never change, because the previous release rejects a higher `user_version` and has to open the
+ * database after a downgrade. Later migrations are purely additive, and the `migrated` table counts them.
  */
 const USER_VERSION = 6;
 

@@ -1,7 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
 
-/** A stream message whose hooks failed. */
 export type FailedEvent = { run: string; subject: string; seq: number; payload: Uint8Array };
 
 export type WaitingEvent = FailedEvent & {
@@ -28,8 +27,8 @@ export type EventRetries = {
   noteAsked(run: string): void;
   drop(run: string): void;
   /**
-   * Stops retrying the event but keeps it for `find`, since the stream may drop it to make room. If there are too many
-   * such events, the oldest are removed.
+   * Stops retrying the event, but keeps it so that `find` still works after the stream has dropped it. If too many
+   * abandoned events pile up, the oldest are removed.
    */
   giveUp(run: string): void;
   /** Finds an event by its stream sequence, whether it is still queued or was abandoned. */

@@ -48,8 +48,8 @@ export type Swapped = { minion: TouchedMinion; digest: string };
 export type GenerationStore = {
   shared: SharedPolicies;
   /**
-   * Uses a single transaction, because an import can touch thousands of minions and each transaction waits for the
-   * disk.
+   * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
+   * for the disk.
    */
   touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
   pending(): Pending | undefined;
@@ -81,7 +81,6 @@ export type GenerationStore = {
   swapped(): readonly TouchedMinion[];
   /** Returns the swapped minions whose node-finished hooks have not completed, each with its generation. */
   owed(): readonly { minion: TouchedMinion; generation: string }[];
-  /** Records that a minion's node-finished hooks have run. */
   noteFinished(minion: MinionName): void;
   forget(minion: MinionName): void;
   /**
@@ -99,7 +98,6 @@ export type GenerationStore = {
    * @returns those that have been orphaned for at least `forMs`
    */
   lost(minions: readonly MinionName[], forMs: number): readonly MinionName[];
-  /** Records the outcome of a generation's Salt refresh. */
   noteRefresh(generation: string, outcome: 'notified' | 'dropped'): void;
   /** Returns generations newest first, optionally only those older than `before`. */
   history(limit: number, before?: string): readonly GenerationSummary[];
@@ -252,8 +250,8 @@ function policiesOf(db: Database, write: Write, shared: SharedPolicies): Pick<Ge
     },
     digests: () => digestsIn(db.all<Noted>('SELECT minion, digest FROM policies')),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
-    // No need to sync: if this write is lost, the next generation reads the files, as it would after a crash just
-    // before it.
+    // No need to sync. Losing this write is the same as crashing just before it: the next generation reads the files
+    // instead.
     noteSwapped: (minions, owed) =>
       write(() => {
         for (const { minion, digest } of minions) {

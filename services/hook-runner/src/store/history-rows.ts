@@ -3,8 +3,8 @@ import { deserialize, serialize } from 'node:v8';
 import type { Database, Write } from './database.ts';
 
 /**
- * The data that a new host cannot recompute. Process IDs are left out, because they would refer to unrelated processes
- * there.
+ * The columns to copy, which hold the data that a new host cannot recompute. Process IDs are left out, because they
+ * would refer to unrelated processes there.
  */
 const COLUMNS: Readonly<Record<string, string>> = {
   runs: 'id, event, subject, begun_ms, ended_ms, status, fault, not_run',
@@ -17,15 +17,18 @@ const COLUMNS: Readonly<Record<string, string>> = {
   reported: 'minion, digest',
 };
 /**
- * A copied row is an array of the values above, and the previous release rejects a longer array. Newer columns are
- * therefore stored as named properties of the array, which that release ignores.
+ * Newer columns, which are stored as named properties on a row's array of values. The previous release would reject a
+ * longer array, but it ignores these properties.
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   runs: ['event_id'],
   retries: ['is_asked'],
 };
 export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
-/** The other copied tables are only valid for the state folder that wrote them and for its replicas. */
+/**
+ * The tables that hold history. The remaining copied tables are valid only for the state folder that wrote them and its
+ * replicas.
+ */
 const HISTORY_TABLES = ['runs', 'results', 'generations', 'refreshes', 'retries'];
 export const CREATE_UNCOPIED = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
 
@@ -131,7 +134,10 @@ export function createHistoryRows(db: Database, write: Write) {
   };
 }
 
-/** Excludes unfinished runs, and the newest generation because the next ID depends on it. */
+/**
+ * Selects the oldest history. It excludes unfinished runs, and also the newest generation, because the next ID is
+ * derived from it.
+ */
 const OLDEST = `
   SELECT * FROM (SELECT 'runs' AS name, rowid AS place, begun_ms AS ms,
       100 + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes

@@ -26,7 +26,7 @@ export function createLineage(db: Database, write: Write, fence: number) {
         db.run('UPDATE lineage SET has_led_alone = has_led_alone OR fence != ?1 - 1, fence = ?1', fence),
       ),
     noteLeased: () => write(() => db.run('UPDATE lineage SET has_led_alone = 0')),
-    /** @returns this folder's name, after generating one if it had none */
+    /** Returns this folder's name, generating one first if necessary. */
     name(): string {
       write(() => db.run('UPDATE lineage SET folder = coalesce(folder, ?)', randomUUID()));
       return read().folder;
@@ -39,7 +39,7 @@ export function createLineage(db: Database, write: Write, fence: number) {
         for (const table of [...COPIED_TABLES, ...LOCAL_TABLES]) db.run(`DELETE FROM ${table}`);
         createTouches(db, Date.now).add({ kind: 'all', cause: 'a new state folder' });
       }),
-    /** Makes this replica the original. It must have caught up with the stream. */
+    /** Promotes this replica to the original. It must already have caught up with the stream. */
     promote: (folder: string) =>
       write(() => {
         db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');

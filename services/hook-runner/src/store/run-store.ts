@@ -48,7 +48,10 @@ export type RunStore = Disposable & {
   lineage: Lineage;
   /** Connects the store to its copy in NATS. */
   attach(link: CopyLink): void;
-  /** Resolves when the copy, if there is one, has every change made so far. @throws ColonnadeError `unavailable` */
+  /**
+   * Resolves once all changes so far have been copied, or immediately if there is no copy.
+   * @throws ColonnadeError `unavailable`
+   */
   copied(): Promise<void>;
   /** Returns the ledger for a run's hooks. Nothing is stored until a hook runs. */
   ledger(run: RunId): RunLedger;

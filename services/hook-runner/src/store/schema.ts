@@ -28,7 +28,7 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX results_under_way ON results (run) WHERE result IS NULL;
   `,
-  // touches: minions with changes that no generation has completed yet. policies: the digests of the active policies.
+  // touches: minions with changes that no generation has applied yet. policies: the digests of the active policies.
   `
   CREATE TABLE touches (
     id INTEGER PRIMARY KEY AUTOINCREMENT,

@@ -7,7 +7,7 @@ import { type MinionName, nameOf } from './touches.ts';
  */
 export type CopyLink = { flush(): Promise<void>; policyBytes: (() => number) | undefined };
 
-/** `packed` is undefined if the minion's master does not serve generations. */
+/** `packed` is undefined unless the minion's master has `serve: generation`. */
 export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
 
 /**
@@ -46,7 +46,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       ON CONFLICT (minion) DO UPDATE SET digest = excluded.digest`);
   return {
     isOn,
-    /** Resolves when the stream has every change made so far. */
+    /** Resolves once all changes so far are stored in the stream. */
     copied: async (): Promise<void> => await link()?.flush(),
     /** @returns the minions whose policies do not fit into the stream */
     accept(all: readonly Acceptance[], durability?: Durability): MinionName[] {
@@ -63,8 +63,8 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       return refused;
     },
     /**
-     * Discards everything that was shared. If there are standbys, it then shares the active digests, except for those
-     * that a generation has yet to report.
+     * Discards all shared data. If there are standbys, it then shares the active digests that a generation has already
+     * reported.
      */
     restart(): void {
       usedBytes = undefined;
@@ -73,9 +73,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
         if (isOn()) report('minion NOT IN (SELECT minion FROM swapped)');
       });
     },
-    /**
-     * Returns the digest that the previous leader reported, as long as this leader has not processed the minion yet.
-     */
+    /** Returns the digest that the previous leader reported, or undefined once this leader has processed the minion. */
     inherited: (minion: MinionName): string | undefined =>
       db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', nameOf(minion))?.digest,
     /** Records that these policies, which the previous leader already reported, are now active. */

@@ -55,8 +55,8 @@ export function createTouches(db: Database, nowMs: () => number) {
       { rewrite = false, gone = false, tries = 0, inMs }: TouchOptions = {},
     ): void {
       const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
-      // A repeated touch replaces its row with a new one, which sorts after the rows that a running generation has
-      // taken. This keeps the table from growing while no generation finishes.
+      // A repeated touch replaces its earlier row, so the table doesn't grow while generations keep failing. The new
+      // row sorts after those that a running generation has taken.
       if (inMs === undefined) {
         db.run(
           'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',

@@ -17,7 +17,7 @@ import { comparePillars } from './diff-policies.ts';
 
 const TRIES = 50;
 const PAUSE_MS = 10;
-/** How many recent generations to search for the reason why a minion's changes are still waiting. */
+/** How many recent generations to search when explaining why a minion's changes are still pending. */
 const RECENT = 50;
 
 /**
@@ -52,7 +52,7 @@ export function acceptedRoutes(
   ];
 }
 
-/** Reads both files from the same generation, even if the next one is swapping the folder. */
+/** Reads both files from the same generation, even while another generation is swapping the folder. */
 async function readAccepted({
   current,
   archive,

@@ -109,7 +109,7 @@ export function viewGenerationDetail(
 }
 
 /**
- * Returns as many leading items as fit within the item limit and half of a response's size.
+ * Returns as many leading items as fit within the item limit and half the maximum response size.
  * @param least how many items to keep regardless of size
  */
 function takeWithinLimit<T>(items: readonly T[], least = 0): T[] {

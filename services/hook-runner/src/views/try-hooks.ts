@@ -65,7 +65,7 @@ function completeParameters(
   return Object.fromEntries(wanted.map((one) => [one, all[one] ?? '']));
 }
 
-/** Derives the source from the service or the reverse, and builds the whole event from its parts. */
+/** Fills in the variables that follow from the given ones: the event's source or service, and its full JSON. */
 function impliedByEvent(given: Readonly<Record<string, string>>): Record<string, string> {
   const { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_DATA: data } = given;
   const source = given.COLONNADE_EVENT_SOURCE ?? (service && serviceSource(service));
@@ -87,7 +87,8 @@ function impliedByEvent(given: Readonly<Record<string, string>>): Record<string,
 }
 
 /**
- * Returns the paths that only the runner knows. A manual run has no new policies, so the active ones are used instead.
+ * Returns the parameters that only the runner can supply, such as paths. A manual run has no new policies, so the
+ * active ones are used instead.
  */
 function knownParameters(
   event: HookEventName,

@@ -43,7 +43,6 @@ export type Bridge = AsyncDisposable & {
   drain(): Promise<void>;
   /** Throws if the bridge is not working or has fallen behind. */
   check(): Promise<void>;
-  /** Call this when the estate's masters may have changed. */
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.

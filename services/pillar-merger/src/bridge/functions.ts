@@ -61,12 +61,12 @@ export async function guardStream(redis: Redis, master: string): Promise<StreamF
 
 export type Refresh = { master: string; generation: string; minions: readonly string[] };
 
-/** An unused refresh stream expires after this long, which exceeds the age at which the Salt engine drops an entry. */
+/** An unused refresh stream expires after this long. The Salt engine would drop entries that old anyway. */
 const KEEP_MS = 86_400_000;
 
 /**
- * Adds an entry to a master's refresh stream. The stream keeps only its latest entries, read or not, because a master
- * without the engine reads none and must not fill Redis.
+ * Adds an entry to a master's refresh stream. Only the latest entries are kept, whether or not they were read, because
+ * a master without the engine never reads them and they would fill up Redis.
  * @returns the entry's id
  * @throws ColonnadeError `redis_unavailable`, in which case the entry may or may not have been added
  */

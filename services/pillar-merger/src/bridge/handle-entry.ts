@@ -35,14 +35,14 @@ export type EntryOutcome = {
 export type HandleDeps = Answering & {
   openSeal: OpenSeal;
   storeReply: StoreReply;
-  /** Redis's clock. */
+  /** Returns the current time on Redis's clock. */
   nowMs: () => number;
   onOutcome: (outcome: EntryOutcome) => void;
 };
 
 /** After this many deliveries, the next merger treats a request as poison and answers `internal`. */
 export const MAX_DELIVERIES = 2;
-/** Reserved from a request's time, so that a timeout error still reaches the master. */
+/** Time held back from a request's deadline, so that a timeout error can still reach the master. */
 const ERROR_MARGIN_MS = 50;
 const KEEP_SLACK_MS = 250;
 
@@ -136,14 +136,14 @@ async function answerInTime(
 }
 
 /**
- * Returns the milliseconds that an entry has left, capped at its ttl. The cap is needed because an id can be in the
- * future: a master can choose it, and Redis continues from the newest id after its clock is set back.
+ * Returns the milliseconds left to answer an entry, capped at its ttl. The cap is needed because the timestamp in an id
+ * can be in the future, either because a master chose it or because Redis's clock was set back.
  */
 function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
 }
 
-/** Keeps the reply only for as long as the master may be waiting for it. */
+/** Computes a reply's time limits, so that it is kept only while the master may be waiting for it. */
 function timesOf(
   entry: Entry,
   request: BridgeRequest | undefined,

@@ -6,18 +6,20 @@ export type InFlight = {
   /** Adds an entry, ignoring duplicates. A redelivered entry goes to the front of the queue. */
   add(entry: Entry): void;
   has(master: string, entryId: string): boolean;
-  /** The number of free slots. */
   free(): number;
   /** Whether a slot is free and the master is below its share, which leaves room for other masters. */
   hasRoom(master: string, masters: number): boolean;
-  /** How many milliseconds all slots have been taken. */
+  /** How long all slots have been occupied, in milliseconds. */
   fullMs(): number;
   /**
    * How many entries may be claimed from other mergers. Up to `limit` are allowed even when all slots are taken,
    * because those entries have waited longest.
    */
   roomForClaims(): number;
-  /** Resolves once a slot is free. If it has to wait, it waits one more event loop turn so that more slots can open. */
+  /**
+   * Resolves once a slot is free. After a wait, it delays one more turn of the event loop so that more slots can open
+   * up.
+   */
   whenFree(): Promise<void>;
   /** Resolves when the next entry finishes. */
   whenFreed(): Promise<void>;
@@ -28,7 +30,8 @@ export type InFlight = {
 };
 
 /**
- * The share of the limit that one of several masters may hold, so that the others get answers while its requests hang.
+ * The fraction of the slots that one master may use when there are several, so that its stuck requests cannot starve
+ * the others.
  */
 const SHARE = 0.75;
 
@@ -82,7 +85,8 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
     async whenFree() {
       while (free() === 0) {
         await freed.promise;
-        // KMS responses arrive in groups, so wait a turn and refill all of their slots with one read.
+        // KMS responses arrive in groups, so wait one turn of the event loop and refill all the freed slots with a
+        // single read.
         await nextTurn();
       }
     },
@@ -100,14 +104,13 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
   };
 }
 
-/** A master id cannot contain a space. */
+/** The key is unambiguous because a master id cannot contain a space. */
 function keyOf(master: string, entryId: string): string {
   return `${master} ${entryId}`;
 }
 
 /** Tracks how long requests wait before a merger reads them. */
 export type Backlog = {
-  /** Records an entry's age at the time it was read. */
   noteAge(ageMs: number): void;
   /** The highest age recorded in the last few seconds. */
   oldestMs(): number;

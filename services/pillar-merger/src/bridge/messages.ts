@@ -70,7 +70,10 @@ export function parseRequest(entry: Entry, { json, seal }: Opened): BridgeReques
   return request;
 }
 
-/** Limits how long Redis can replay a sealed request, and therefore uses this host's clock rather than Redis's. */
+/**
+ * Rejects an old request, which limits how long a compromised Redis can replay a sealed one. For that reason it uses
+ * this host's clock rather than Redis's.
+ */
 function requireRecent({ sent_at_ms: sentAtMs }: BridgeRequest): void {
   if (sentAtMs === undefined) throw new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
   if (Math.abs(Date.now() - sentAtMs) <= LIMITS.bridgeClockDifferenceMs) return;
@@ -85,7 +88,10 @@ export function ttlOf(request: BridgeRequest | undefined): number {
   return Math.min(request?.ttl_ms ?? LIMITS.bridgeTtlMaxMs, LIMITS.bridgeTtlMaxMs);
 }
 
-/** An older module reads a reply with `marked` as this error, instead of delivering values of the wrong type. */
+/**
+ * Included in replies that have `marked`, so that an older Salt module reports this error instead of delivering values
+ * of the wrong type.
+ */
 const NEEDS_NEWER_MODULE = canonicalText({
   code: 'bad_request',
   message: "the pillar has number keys, bytes or large integers: update this master's Colonnade module",
@@ -104,7 +110,10 @@ export function successText(entryId: string, { clock, pillar, marked }: MergeAns
   return checkReplySize(text, sealBytes);
 }
 
-/** @returns the same text @throws ColonnadeError `too_large` */
+/**
+ * @returns `text` unchanged
+ * @throws ColonnadeError `too_large`
+ */
 export function checkReplySize(text: string, sealBytes = 0): string {
   const room = LIMITS.bridgeReplyBytes - sealBytes;
   // A UTF-16 code unit takes at most three bytes, so most replies don't need to be measured.
@@ -128,7 +137,7 @@ function textOf(value: Value): string {
 /** Serializes a pillar. Names are sorted because they come from several scopes, but each value keeps its key order. */
 export function pillarText(pillar: { readonly [name: string]: Value }): string {
   const names = Object.keys(pillar);
-  // With surrogates, the order by code points differs from that of sort().
+  // `sort()` compares UTF-16 code units, which gives the wrong order for names with surrogate pairs.
   if (names.some((name) => SURROGATE.test(name))) {
     const sorted = canonicalMembers({ ...pillar }).map(({ name, text }) => `${canonicalText(name)}:${text}`);
     return `{${sorted.join(',')}}`;

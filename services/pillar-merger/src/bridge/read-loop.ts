@@ -21,7 +21,7 @@ type ReadLoopOptions = {
   onFault: (error: Error) => void;
 };
 
-/** The timeout of a blocking read, and so the longest delay before a new master's stream is included. */
+/** The timeout of a blocking read. It is also the longest that a new master's stream waits to be included. */
 const BLOCK_MS = 500;
 /** A read that takes longer than this is assumed to be stuck on a dead connection. */
 const STUCK_MS = BLOCK_MS + 2000;
@@ -29,8 +29,8 @@ const PAUSE_MS = 100;
 /** The polling interval for the other masters' streams while one master has used up its share. */
 const CROWDED_MS = 20;
 /**
- * Redis looks at every stream in each read, and each read starts another round trip to crypto-kms. So with more streams
- * than this, the loop makes fewer and larger reads.
+ * With more streams than this, the loop makes fewer, larger reads. Each read makes Redis check every stream, and causes
+ * another round trip to crypto-kms.
  */
 const MANY_STREAMS = 16;
 /** With many streams, the loop pauses for `GATHER_MS` between reads while it holds more than `BUSY_ENTRIES` entries. */
@@ -55,7 +55,8 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
         inFlight.add(entry);
       }
       if (entries.length === 0) continue;
-      // These merges read the store in the next turn, then ask crypto-kms. The next read follows while they wait.
+      // Give these merges two turns of the event loop to read the store and call crypto-kms. The next read then
+      // overlaps with their wait.
       await nextTurn();
       await nextTurn();
       if (streams.masters.length > MANY_STREAMS && inFlight.size > BUSY_ENTRIES) await delay(GATHER_MS);
@@ -85,8 +86,8 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
 }
 
 /**
- * Reads the streams of the masters that are below their share. If any master is not, the read doesn't block, so that
- * the master's next entry is read as soon as one of its requests finishes.
+ * Reads the streams of the masters that are below their share of the slots. If any master is at its share, the read
+ * doesn't block, so that its stream can be read again as soon as one of its requests finishes.
  */
 async function readFair(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { streams, inFlight } = options;

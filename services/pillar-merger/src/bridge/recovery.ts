@@ -24,8 +24,8 @@ export type RecoveryOptions = {
 type Pending = { id: string; owner: string; deliveries: number };
 
 /**
- * An owner counts as dead once it has been unseen for this long, and for twice `claimIdleMs`. Until then, it may just
- * be stalled.
+ * An entry's owner is presumed dead after this long without activity, or after twice `claimIdleMs` if that is longer.
+ * Until then, it may just be stalled.
  */
 const DEAD_AFTER_MS = 2500;
 
@@ -76,9 +76,11 @@ async function takeOver(master: string, options: RecoveryOptions): Promise<void>
   const mayClaim = createOwnerCheck(master, options);
   const claim = async (pending: Pending): Promise<void> => {
     const { id, owner, deliveries } = pending;
-    // Two mergers have had this entry, and a third would answer `internal`. So its owner must be dead, not only late.
+    // After two deliveries, the next merger answers `internal`, so claim the entry only if its owner is dead rather
+    // than slow.
     if (deliveries >= MAX_DELIVERIES && !(await mayClaim(owner))) return;
-    // If this merger's own delivery was lost with a connection, the entry has crashed no merger, so don't count it.
+    // If this merger already owns the entry, the delivery was lost with a connection rather than in a crash, so don't
+    // count it.
     const isOwn = owner === consumer;
     const retryCount = isOwn ? ['RETRYCOUNT', deliveries] : [];
     // XCLAIM checks the idle time again, so only one of several competing mergers gets the entry.
@@ -101,9 +103,9 @@ function toPending(reply: unknown): readonly Pending[] {
 }
 
 /**
- * Returns a check for whether an entry that was delivered twice may be claimed. It may if this merger owns it, or if
- * its owner is dead, in which case the entry may be crashing mergers. The check is patient because stalled mergers on a
- * busy host briefly look dead. It reads the consumers at most once.
+ * Returns a function that checks whether an entry that was delivered twice may be claimed. That is allowed if this
+ * merger owns the entry, or if the owner is dead, possibly because the entry crashed it. The check waits a long time,
+ * because a stalled merger on a busy host can briefly look dead. It reads the consumers at most once.
  */
 function createOwnerCheck(master: string, options: RecoveryOptions) {
   const { commands, consumer, claimIdleMs } = options;
@@ -132,7 +134,6 @@ export async function removeDead(
   );
 }
 
-/** Returns each consumer's idle time on a master's stream, in milliseconds. */
 async function readIdleTimes(commands: Redis, master: string): Promise<ReadonlyMap<string, number>> {
   const rows = (await commands.xinfo('CONSUMERS', bridgeRequestKey(master), BRIDGE_GROUP)) as unknown[][];
   return new Map(

@@ -25,7 +25,7 @@ export type RedisAddress = {
 
 /** How long a command may take before the bridge counts as unavailable. */
 const COMMAND_TIMEOUT_MS = 2000;
-/** Kept short because, during a failover, the client keeps trying the lost host's Sentinel and Redis. */
+/** This is short because the client keeps trying the lost host's Sentinel and Redis during a failover. */
 const SEARCH_TIMEOUT_MS = 1000;
 const RECONNECT: Backoff = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
 
@@ -49,7 +49,7 @@ export function createRedis(
     protocol: 2,
     lazyConnect: true,
     enableOfflineQueue: false,
-    // The caller resubscribes itself, so that it notices a refusal.
+    // The caller resubscribes on its own, so that it notices if Redis refuses.
     autoResubscribe: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
@@ -59,8 +59,8 @@ export function createRedis(
     socketTimeout: 2 * COMMAND_TIMEOUT_MS,
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
-  // When all clients' buffers are over their limit, Redis closes the largest client. That should be the flooding
-  // master, not the merger that reads its entries.
+  // When client buffers together exceed their limit, Redis disconnects the largest client. Opt out, so that it drops
+  // the master that is flooding it and not the merger.
   redis.on('ready', () => void redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {}));
   return redis;
 }
@@ -94,8 +94,9 @@ function tlsOptions(caFile: string | undefined, host = ''): ConnectionOptions {
 }
 
 /**
- * The client copies its options for each connection, so a new CA needs no restart. This must not throw if the file is
- * briefly missing, because that would close the client.
+ * Returns a function that rereads the CA file. The client copies its options for each connection, so a new CA takes
+ * effect without a restart. The function must not throw if the file is briefly missing, because that would close the
+ * client.
  */
 function rereadOnUse(file: string): () => Buffer {
   let last = readFileSync(file);
@@ -111,7 +112,7 @@ function rereadOnUse(file: string): () => Buffer {
 
 /**
  * Converts a client error to a ColonnadeError. The original is dropped on purpose, because it carries the command's
- * arguments, which contain plaintext for a reply.
+ * arguments, which can include a reply's plaintext.
  */
 export function fromRedisError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
@@ -140,7 +141,7 @@ export function claimBuffers(redis: Redis, ...args: readonly (string | number)[]
   );
 }
 
-/** The Redis settings that keep plaintext out of disks and logs, and prevent requests from being evicted. */
+/** The Redis settings that keep plaintext off the disk and out of logs, and prevent requests from being evicted. */
 const REQUIRED: Readonly<Record<string, string>> = {
   save: '',
   appendonly: 'no',

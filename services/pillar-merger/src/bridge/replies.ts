@@ -20,10 +20,13 @@ export type StoreReply = (reply: StoredReply) => Promise<boolean>;
 
 type Waiting = { reply: StoredReply; stored: PromiseWithResolvers<boolean> };
 
-/** Redis limits the size of a command and serves no one else while it runs, so a larger reply is sent alone. */
+/**
+ * The maximum size of a group of replies. Redis limits the size of a command and blocks other clients while running it,
+ * so a larger reply is sent on its own.
+ */
 const GROUP_CHARS = 256 * 1024;
 
-/** Replies that are ready at the same moment go to Redis in one call. */
+/** Creates a function that stores replies, sending those that are ready at the same time in a single call. */
 export function createReplyStore(redis: Redis): StoreReply {
   let group: Waiting[] = [];
   let chars = 0;

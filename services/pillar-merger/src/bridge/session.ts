@@ -15,7 +15,7 @@ export type Session = Disposable & {
   beat(): Promise<void>;
   /** The reason why Redis cannot be used, if any. */
   readonly fault: string | undefined;
-  /** Prepares Redis again, after it has lost the functions or consumer groups. */
+  /** Makes the session prepare Redis again, for when Redis has lost the functions or consumer groups. */
   invalidate(): void;
   /** Reads the list of masters again. @throws ColonnadeError `redis_unavailable` */
   refreshMasters(): Promise<void>;
@@ -43,9 +43,12 @@ type SessionOptions = {
 
 /** The alive key expires this long after the last heartbeat from any merger. */
 const ALIVE_MS = 5000;
-/** Someone may change the settings of a running Redis. */
+/** How often to recheck Redis's settings, which can be changed while it runs. */
 const RECHECK_MS = 30_000;
-/** A lost host may take the store's primary along with Redis. A merger that knows its masters does not wait for both. */
+/**
+ * How long a merger that already knows its masters waits for a fresh list. The wait is short because a host failure may
+ * take down the store's primary along with Redis.
+ */
 const RELIST_MS = 1000;
 
 /**

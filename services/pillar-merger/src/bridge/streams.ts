@@ -3,13 +3,12 @@ import type { Redis } from 'ioredis';
 import type { Refusal } from '../audit-records.ts';
 import { guardStream, type StreamFault } from './functions.ts';
 
-/** The masters whose streams are read. */
 export type Streams = {
   readonly masters: readonly string[];
   /**
    * Sets the list to the estate's masters plus those that Redis remembers, so that a deleted master gets
-   * `unknown_master` for a while. Creates each stream and its group, which starts at the first entry so that earlier
-   * requests are not lost.
+   * `unknown_master` for a while. It also creates each master's stream and consumer group. The group starts at the
+   * first entry, so that earlier requests are not lost.
    * @param masters undefined if the estate cannot be read, in which case all known masters are kept
    */
   update(redis: Redis, masters: readonly string[] | undefined): Promise<void>;
@@ -17,7 +16,7 @@ export type Streams = {
   guard(redis: Redis): Promise<void>;
 };
 
-/** A deleted master's stream is read for this long, and then until it is empty. */
+/** A deleted master's stream is still read for at least this long, and after that until it is empty. */
 const GONE_KEEP_MS = 10 * 60_000;
 
 /** @param onFault called only on the merger that repaired the stream */
@@ -73,8 +72,9 @@ export function createStreams(
 const RECORD_EVERY_MS = 60_000;
 
 /**
- * Records that a master is bypassing the bridge's function: once immediately, then once a minute with a total for as
- * long as it continues. Entries dropped after the last record appear only in the log and the metrics.
+ * Creates a function that audits a master for bypassing the bridge's function. It writes one record immediately, and
+ * then one a minute with a total while the problem lasts. Entries dropped after the last record appear only in the log
+ * and the metrics.
  */
 export function createStreamFaultRecorder(
   recordRefusal: (refusal: Refusal) => Promise<void>,

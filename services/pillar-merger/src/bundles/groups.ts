@@ -34,7 +34,8 @@ type Member = {
 };
 
 /**
- * A group waits at most this long for the previous group's response, so that a slow response delays no other merges.
+ * The longest that a group waits for the previous group's response, so that one slow response doesn't hold up other
+ * merges.
  */
 const WAIT_MS = 10;
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];

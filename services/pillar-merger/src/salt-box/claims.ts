@@ -1,4 +1,4 @@
-// Every merger receives every request. A Redis key records which merger is handling a request, and later that it was
+// Every merger receives every request. A Redis key records which merger is handling a request, and whether it has been
 // answered.
 import type { Redis } from 'ioredis';
 import { fromRedisError } from '../bridge/redis.ts';

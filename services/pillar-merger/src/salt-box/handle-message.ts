@@ -8,7 +8,7 @@ import type { Claims } from './claims.ts';
 import { errorText, type Message, successText } from './messages.ts';
 import type { Places } from './places.ts';
 
-/** A message with its master's token and its arrival time from `performance.now()`. */
+/** A message, with its master's token and its arrival time from `performance.now()`. */
 export type Request = Message & { token: string; startedMs: number };
 
 /**
@@ -29,9 +29,9 @@ export type MessageDeps = Answering & {
   onTakenOver(request: Request): void;
 };
 
-/** Salt.Box's master waits three seconds and doesn't retry. The remainder allows for the round trip. */
+/** Salt.Box's master waits three seconds and doesn't retry, so this leaves half a second for the round trip. */
 const BUDGET_MS = 2500;
-/** A request that has no slot after this long is refused while the master is still listening. */
+/** A request that can't get a slot within this time is refused, while the master is still listening. */
 const QUEUE_MS = 2000;
 
 /** Answers a request, or watches it until another merger has answered. Never throws. */
@@ -103,7 +103,7 @@ async function merge(
     throw new ColonnadeError('overloaded', 'the mergers are busy: add one, or raise MERGER_CONCURRENCY');
   const leftMs = startedMs + BUDGET_MS - performance.now();
   if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
-  // The request does not say whether the master has accepted the minion's key.
+  // Don't register the minion, because the request doesn't say whether the master has accepted its key.
   const wanted = { ...asked, token, master, register: false, receivedAtMs };
   const answer = deps.answer(wanted, startCall(leftMs), reservation);
   const text = successText(request, await within(answer, leftMs + GUARD_MS, outOfTime));

@@ -15,7 +15,6 @@ export type Dropped = 'unreadable' | 'no_token' | 'overloaded';
 type ListenerOptions = Answering & {
   redis: RedisAddress;
   tokensDir: string;
-  /** The maximum number of requests handled at once. */
   concurrency: number;
   claimIdleMs: number;
   /** Wakes the job that calls `beat`. */
@@ -31,7 +30,6 @@ export type SaltBoxListener = Disposable &
   Pick<Subscription, 'beat' | 'fault'> & {
     /** Renews the claims on the requests that this merger is handling. Never rejects. */
     renewClaims(): Promise<void>;
-    /** How often to call `renewClaims`. */
     renewEveryMs: number;
     /** Throws if the listener is not working. */
     check(): Promise<void>;
@@ -39,7 +37,7 @@ export type SaltBoxListener = Disposable &
     drain(): Promise<void>;
   };
 
-/** A third of the time that Salt.Box's master waits. */
+/** A third of the timeout of Salt.Box's master. */
 const MAX_LEASE_MS = 1000;
 
 /** Answers Salt.Box's master module on Salt.Box's Redis. Call `drain` before disposing. */
@@ -98,7 +96,10 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
   };
 }
 
-/** A merger without the master's token stays silent, since another merger may have it. */
+/**
+ * Returns undefined for a message that should be ignored. A merger without the master's token doesn't reply, since
+ * another merger may have the token.
+ */
 function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): Request | undefined {
   const startedMs = performance.now();
   const message = readMessage(bytes);

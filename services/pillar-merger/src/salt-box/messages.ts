@@ -14,7 +14,7 @@ import { z } from 'zod';
 import type { MergeAnswer } from '../answer-merge.ts';
 import { checkReplySize, failureOf, pillarText } from '../bridge/messages.ts';
 
-/** A message that can be answered, if only with an error. */
+/** A message that can be replied to, even if the reply is an error. */
 export type Message = {
   /** The channel on which the master waits. It also identifies the request. */
   replyTo: string;
@@ -38,7 +38,7 @@ const zEnvelope = z.object({
 const zSender = z.object({ master: zMasterId });
 const zAsked = z.object({ minion_id: zMinionId, pillarenv: z.literal('').or(zPillarenvRequest).nullish() });
 
-/** Undefined if the message is too long, or lacks a valid master or reply channel. */
+/** Returns undefined if the message is too long, or lacks a valid master or reply channel. */
 export function readMessage(bytes: Buffer): Message | undefined {
   if (bytes.length > LIMITS.bridgeRequestBytes) return undefined;
   try {

@@ -46,7 +46,8 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
     async beat() {
       if (!isOpen || connections.some(({ status }) => status !== 'ready')) return;
       try {
-        // Test the permissions with an empty reply to a random channel, which needs the same ones as a real reply.
+        // Test the permissions by publishing an empty reply to a random channel, which needs the same permissions as a
+        // real reply.
         if (verdict.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
         // Subscribing again changes nothing, and so serves as a ping.
         await Promise.all([commands.ping(), subscriber.subscribe(BRIDGE_EVENT)]);

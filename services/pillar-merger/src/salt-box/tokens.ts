@@ -13,7 +13,7 @@ const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/u;
 export function readToken(dir: string, master: string): string {
   const file = path.join(dir, master);
   const token = readPrivateText(file, SETTING).trim();
-  // The folder may also hold other secrets, and the caller chooses the name.
+  // Check the format, because the caller chooses the file name and the folder may hold other secrets.
   if (TOKEN.test(token)) return token;
   throw new ColonnadeError('misconfigured', `${SETTING}: ${file} does not contain a master's token`);
 }

@@ -51,9 +51,9 @@ const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 type Access = { options: https.RequestOptions; agent: https.Agent; sign: string; atMs: number };
 
 /**
- * Creates a client that uses a kubeconfig's credentials, or the Pod's if no kubeconfig is given. It bypasses the typed
- * client's request methods, because a merge patch with a resourceVersion and an abortable watch take only ten lines
- * each.
+ * Creates a client that uses a kubeconfig's credentials, or the Pod's if no kubeconfig is given. It makes its own
+ * requests instead of using the typed client, because a merge patch with a resourceVersion and an abortable watch take
+ * only ten lines each to write.
  * @throws ColonnadeError `misconfigured` if the kubeconfig cannot be read
  */
 export function createKubeClient(kubeconfigFile: string | undefined): KubeClient {
@@ -178,7 +178,6 @@ function parseAnswer<T>(text: string, path: string): T {
   }
 }
 
-/** The body of a Kubernetes error response. */
 export type KubeStatus = {
   reason?: string;
   message?: string;
@@ -257,12 +256,15 @@ export type KubeList<T> = { metadata: { resourceVersion: string; continue?: stri
 export const GROUP = 'tls.dropapp.ru';
 export const VERSION = 'v1alpha1';
 export const INGRESS_TLS_PATH = `/apis/${GROUP}/${VERSION}/ingresstlses`;
-/** Marks a Secret that we created with the UID of its IngressTLS. */
+/** Marks a Secret as created by us. The value is the UID of its IngressTLS. */
 export const CREATED_FOR = `${GROUP}/created-for`;
 export const FINALIZER = `${GROUP}/finish`;
 /** Changing this annotation restarts a stopped rollout. */
 export const RETRY = `${GROUP}/retry`;
-/** An IngressTLS annotation that approves, by SHA-256, a certificate that drops hosts or is self-signed. */
+/**
+ * An IngressTLS annotation that approves a certificate that is self-signed or no longer covers some hosts. The value is
+ * the certificate's SHA-256.
+ */
 export const CONFIRM = `${GROUP}/confirm`;
 
 export function secretPath(namespace: string, name?: string): string {

@@ -9,7 +9,10 @@ export type Leadership = {
   renew(): Promise<void>;
   /** Releases the Lease so that the next process does not have to wait. Never rejects. */
   release(): Promise<void>;
-  /** Uses the local clock, and turns false well before another replica can take over. */
+  /**
+   * Whether this replica is the leader. It uses the local clock, and becomes false well before another replica can take
+   * over.
+   */
   isLeader(): boolean;
   /** The holder of the Lease as of the last check. */
   holder(): string | undefined;
@@ -81,8 +84,8 @@ export function createLeadership(client: KubeClient, options: LeaseOptions): Lea
       return;
     }
     holder = options.identity;
-    // Leadership may have lapsed during a slow response. Reporting the loss lets `onGained` rerun the passes that were
-    // refused.
+    // Leadership may have lapsed during a slow response. Report that first, so that `onGained` fires again and reruns
+    // the passes that were refused.
     reportChange();
     // The last fifth of the duration is a safety margin for processes with faster clocks.
     leaderUntilMs = startMs + options.durationMs * 0.8;

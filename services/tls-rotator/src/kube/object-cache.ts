@@ -6,7 +6,6 @@ import type { KubeObject } from './client.ts';
 type ObjectCache<T> = {
   get(key: string): T | undefined;
   entries(): IterableIterator<[string, T]>;
-  /** Applies a watch event. */
   put(object: KubeObject): void;
   drop(object: KubeObject): void;
   /** Records that the watch has reached this version. */
@@ -53,8 +52,8 @@ export function createObjectCache<T>({ keep, onChange }: CopyOptions<T>): Object
       passed = version;
     },
     replace(objects, version) {
-      // Only writes that we made after the list take precedence over it, because a restored store goes back to lower
-      // versions.
+      // The list replaces every entry except writes that we made after it. Versions alone can't decide this, because
+      // they go backward when the store is restored.
       const stays = (key: string) => {
         const entry = store.get(key);
         return entry?.ahead === true && isNewer(entry.version, version);

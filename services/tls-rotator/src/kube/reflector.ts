@@ -40,7 +40,10 @@ export type Reflector<T> = AsyncDisposable & {
 
 const PAGE = '500';
 const WATCH_SECONDS = 290;
-/** The API server must close an idle watch before we consider that watch dead. */
+/**
+ * The watch timeout as a fraction of `silenceMs`, so that the API server closes an idle watch before we consider it
+ * dead.
+ */
 const PART_OF_SILENCE = 0.8;
 const SHORT_MS = 1000;
 

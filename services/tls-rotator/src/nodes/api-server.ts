@@ -15,7 +15,10 @@ export type ReadyProbe = {
 };
 
 const PROBE_MS = 5000;
-/** A large cluster has tens of megabytes of metrics, but they are sorted by name and the one we need comes early. */
+/**
+ * The timeout for reading metrics. A large cluster has tens of megabytes of them, but they are sorted by name and the
+ * one we need comes early.
+ */
 const METRICS_MS = 20_000;
 const MAX_LINE = 64 * 1024;
 

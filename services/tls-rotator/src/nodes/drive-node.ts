@@ -20,7 +20,8 @@ export type DriveJob = {
   plan: NodePlan;
   payload: Payload;
   /**
-   * Returns any reason not to stop the node's API server or change its file right now. It is checked before each step.
+   * Returns the reasons, if any, that the node's API server must not be stopped or its file changed right now. Called
+   * before each step.
    */
   gate: () => Promise<Gates>;
   /** Whether work on a node may start, which requires being the leader and not being paused. */
@@ -42,7 +43,7 @@ export type DriveResult =
   /** No other node is touched until someone retries the rollout or the source changes. */
   | { end: 'stopped'; step: string; output: string; unfinished: boolean };
 
-/** Only a few tries, because a full or read-only disk will fail again, although a bad connection may recover. */
+/** This is low because retries only help with a bad connection, not with a full or read-only disk. */
 const HELPER_TRIES = 3;
 
 /**
@@ -74,7 +75,10 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
   }
 }
 
-/** The manifest may be parked until `awayUntilMs`. After that, the node will have restored it on its own. */
+/**
+ * The node's last known state. Its manifest may be parked until `awayUntilMs`, after which the node restores it on its
+ * own.
+ */
 type Seen = { facts: NodeFacts | undefined; awayUntilMs: number };
 
 async function look(job: DriveJob, seen: Seen): Promise<NodeFacts> {
@@ -135,7 +139,7 @@ async function decide(job: DriveJob, facts: NodeFacts): Promise<Action> {
 }
 
 /**
- * The rotator leaves a node only while that node is waiting for others, never while its API server is stopping or
+ * Whether the rotator may move on from this node. It must never do so while the node's API server is stopping or
  * starting.
  */
 function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
@@ -143,8 +147,8 @@ function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): bo
 }
 
 /**
- * Whether the node is waiting on an outdated source or spec that the next pass will replace. A rollback is never
- * superseded, because it has to report the failure that caused it.
+ * Whether the node's work is based on an outdated source or spec, so the next pass should replace it. A rollback is
+ * never replaced, because it has to report the failure that caused it.
  */
 function isOvertaken({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
@@ -167,10 +171,9 @@ function messageOf(action: Action): string {
 /** The actions that modify the node. */
 type Change = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
 
-/** The file contents to write to a node. */
 type Payload = { bundle: string; key: string | undefined };
 
-/** Makes the node's deadline for restoring its own manifest later than any of our waits. */
+/** Added to the node's deadline for restoring its manifest, so that our own timeouts always expire first. */
 const RESTORE_SLACK_MS = 60_000;
 
 /** How long a manifest may stay parked before the node restores it on its own. */

@@ -101,15 +101,15 @@ export type NodeInspection = ApiServerState & {
   plan: (NodePlan & { bundle: string }) | undefined;
   /** How to reach the node. If work is in progress, the CA path is the one that the work started with. */
   access: Access;
-  /** The hash of the API server's loaded configuration, as in `Surroundings`. */
+  /** The SHA-256 of the API server's loaded configuration, or undefined if it reports none. */
   loaded: string | undefined;
 };
 
 type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access' | 'loaded'>;
 
 /**
- * Work in progress is finished on the file that it started with, because the backup next to the journal is a copy of
- * that file.
+ * Inspects one node. Work in progress continues on the file that it started with, even if the spec has changed, because
+ * the backup is a copy of that file.
  */
 async function inspectNode(
   session: NodeSession,
@@ -148,8 +148,8 @@ async function inspectNode(
 }
 
 /**
- * Returns the CAs that the node trusted before work started, which cover every certificate being served. A CA added
- * since then may be the one that the API server is rejecting, so it must not be carried forward.
+ * Returns the CAs that the node trusted before work started, which cover every certificate being served. CAs added
+ * since then are left out, because the API server may be rejecting one of them.
  */
 async function trustedBefore(
   session: NodeSession,

@@ -14,7 +14,7 @@ export type RollJob = {
   oidc: OidcSpec;
   /** Undefined if there is no usable source. Work in progress is still finished. */
   source: Source | undefined;
-  /** The time since which every Secret has held this source, in epoch milliseconds. */
+  /** When all Secrets were first seen to hold this source, in epoch milliseconds. */
   servedSinceMs: number | undefined;
   /**
    * Finishes work in progress without starting another node, for example while the IngressTLS is paused or being

@@ -13,7 +13,6 @@ export function isDone({ facts, plan, ready, loaded }: NodeInspection): boolean 
   return nextAction(facts, plan, { ready, loaded, gate, gateReload: gate }).do === 'nothing';
 }
 
-/** Implements `NodeRoller.plan`. */
 export async function planNodes(
   deps: { client: KubeClient; allowed: Allowed; namespace: string },
   job: PlanJob,

@@ -21,7 +21,6 @@ type RollerDeps = {
   telemetry: Telemetry;
   recorder: Recorder;
   isLeader: () => boolean;
-  /** The rotator's own namespace. */
   namespace: string;
   pollMs: number;
   resyncMs: number;
@@ -77,7 +76,7 @@ async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise
   return withObstacle(await workOnOne(deps, { ...job, onProgress, looks, book }), obstacle);
 }
 
-/** A node gets a new session when its address changes. */
+/** Returns the node's session, creating a new one if its address has changed. */
 function sessionFor({ sessions }: Memory, node: { name: string; address: string }): NodeSession {
   const key = `${node.name} ${node.address}`;
   const session = sessions.get(key) ?? createNodeSession(node);
@@ -203,7 +202,8 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeInspection): DriveJob 
     },
     async onPhase(phase, said, facts) {
       const message = look.obstacle?.message ?? said;
-      // A failure is not reported as progress. The end of the pass reports it, and `stopped` is kept until then.
+      // Don't report a failure as progress. It is reported at the end of the pass, and `stopped` must not be cleared
+      // before then.
       if (!book.note(name, phase, message, facts) || phase === 'Failed') return;
       await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
     },

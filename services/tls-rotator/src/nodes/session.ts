@@ -61,7 +61,7 @@ async function runHelper(
   const { code, stdout, stderr } = await ssh.run(command, input, STEP_MS);
   const begins = stdout.indexOf(OUTPUT_BEGINS);
   if (code === 0 && begins >= 0) return stdout.slice(begins + OUTPUT_BEGINS.length);
-  // A forced command prints its reason instead of running the helper.
+  // With a forced SSH command, the helper never runs and the explanation may be on stdout.
   const said = (begins < 0 ? stdout + stderr : stderr).trim().split('\n').at(-1)?.slice(0, 300) ?? '';
   throw new ColonnadeError(
     'unprocessable',
@@ -69,12 +69,15 @@ async function runHelper(
   );
 }
 
-/** Quotes any string as a single POSIX shell word. */
+/** Quotes a string as a single POSIX shell word. */
 export function quote(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** @throws ColonnadeError `unprocessable` for an impossible age, because every decision about a node depends on ages */
+/**
+ * @throws ColonnadeError `unprocessable` if the age is invalid, because every decision about a node depends on these
+ * ages
+ */
 function readAge(text: string): number {
   if (/^-?\d{1,13}$/u.test(text)) return Number(text);
   throw new ColonnadeError(

@@ -5,13 +5,16 @@ import { doneResult, type RollJob, type RollResult, retryOf, trustOf } from './p
 /** Calls `roll` unless the nodes are already up to date. */
 export type SettledGuard = (job: RollJob, roll: () => Promise<RollResult>) => Promise<RollResult>;
 
-/** Once all nodes of an IngressTLS are done, skips them for `resyncMs` or until their desired state changes. */
+/**
+ * Creates a guard that skips an IngressTLS's nodes once they are all done, until `resyncMs` has passed or their desired
+ * state changes.
+ */
 export function createSettledGuard(resyncMs: number): SettledGuard {
   let settled: { sign: string; untilMs: number } | undefined;
   return async (job, roll) => {
     const sign = signOf(job);
     const againMs = settled?.sign === sign ? settled.untilMs - Date.now() : 0;
-    // Without `againMs`, each pass in between would delay the next inspection of the nodes.
+    // Return the remaining time, or every skipped pass would postpone the next inspection.
     if (againMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs };
     const result = await roll();
     settled = result.state === 'done' ? { sign, untilMs: Date.now() + resyncMs } : undefined;

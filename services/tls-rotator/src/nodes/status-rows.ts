@@ -63,7 +63,7 @@ function firstRow(
     caHash: hashOnNode(facts),
     ...(fingerprint === undefined ? {} : { fingerprint }),
   };
-  // The rotator that finished this work exited before it could update the status.
+  // A previous rotator finished this work but exited before it could update the status.
   return isBegun(row) && !isUnfinished(facts)
     ? { ...row, phase: 'Pending', finishedAt: nowInSeconds() }
     : row;

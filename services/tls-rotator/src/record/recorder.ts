@@ -166,7 +166,7 @@ function newFailures({ failures: old = [] }: Status, { failures = [] }: Status):
     .map(({ namespace, reason }) => `${namespace}: ${reason}`);
 }
 
-/** Whether the resource has been Degraded since it was last Ready. */
+/** Whether the resource has been Degraded at any point since it was last Ready. */
 function wasDegraded(before: Status): boolean {
   const [degraded, ready] = [conditionIn(before)('Degraded'), conditionIn(before)('Ready')];
   if (degraded?.status === 'True') return true;

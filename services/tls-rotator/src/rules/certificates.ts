@@ -8,17 +8,14 @@ export type SourceMaterial = {
   key: string;
   /** The CA bundle to write to the nodes. */
   ca?: string | undefined;
-  /**
-   * A CA bundle that is not written anywhere. It is used only to check that the chain is complete, and is never
-   * rejected.
-   */
+  /** A CA bundle that is used only to check that the chain is complete. It is never written or rejected. */
   unusedCa?: string | undefined;
-  /** The private key that `writeKey` asks for. */
+  /** The private key to write if `writeKey` is enabled. */
   extraKey?: string | undefined;
 };
 
 export type SourceFacts = {
-  /** The full chain as written to targets: only the certificates, each ending in a newline. */
+  /** The full chain as written to targets, with nothing but the certificates, each ending in a newline. */
   crt: string;
   /** The key as written to targets. */
   key: string;
@@ -113,12 +110,11 @@ function contextFault({ crt, key }: { crt: string; key: string }): Fault | undef
   }
 }
 
-/** Returns the SHA-256 in hex. */
 export function hashOf(text: string | Uint8Array): string {
   return createHash('sha256').update(text).digest('hex');
 }
 
-/** Parses the certificates in a PEM file. As usual, any text between the blocks is ignored. */
+/** Parses the certificates in a PEM file, ignoring any text between the blocks. */
 function readCertificates(text: string, what: string): { certificates: X509Certificate[]; faults: Fault[] } {
   const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
   if (text.length > MAX_BYTES) return fail(`${what} is larger than ${MAX_BYTES} bytes`);
@@ -159,7 +155,7 @@ function readKey(text: string, what: string): KeyObject | string {
   }
 }
 
-/** This value becomes a root-owned file on every node, so it must contain a key and nothing else. */
+/** Checks that the text contains a key and nothing else, because it becomes a root-owned file on every node. */
 function extraKeyFaults(text: string | undefined): Fault[] {
   if (text === undefined) return [];
   const what = 'the key of writeKey';
@@ -195,7 +191,9 @@ function chainFaults(
   );
 }
 
-/** Clients that do not fetch intermediates themselves, such as Go programs, reject an incomplete chain. */
+/**
+ * Warns about an incomplete chain, which is rejected by clients that don't fetch intermediates, such as Go programs.
+ */
 function endWarnings(chain: readonly X509Certificate[], unusedCa: string | undefined): Fault[] {
   const last = chain.at(-1) as X509Certificate;
   const issuers = lenientCertificates(unusedCa ?? '').filter(({ ca }) => ca);

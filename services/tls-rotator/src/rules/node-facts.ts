@@ -13,7 +13,7 @@ export type NodeFacts = {
   manifest: { where: 'in-place' | 'parked' | 'both' | 'missing'; ageMs: number };
   /** The running kube-apiserver processes. There may be two while one is shutting down. */
   processes: readonly NodeProcess[];
-  /** Whether a restorer is set up to put the manifest back without the rotator, even after a reboot. */
+  /** Whether a restorer is set up to put the manifest back without the rotator's help, even after a reboot. */
   armed: boolean;
   /** The node has neither systemd nor cron, so no restorer can be armed. */
   lacksTimer?: true;
@@ -46,7 +46,9 @@ export type Journal = {
 
 export const NO_FILE = 'none';
 
-/** @returns undefined if the string is not a valid journal, in which case the node's other facts have to suffice */
+/**
+ * @returns undefined if the string is not a valid journal, in which case the caller relies on the node's other facts
+ */
 export function parseJournal(text: string): Journal | undefined {
   let found: unknown;
   try {

@@ -12,7 +12,6 @@ const PLAN: NodePlan = {
   readyTimeoutMs: 120_000,
 };
 
-/** The behavior of a simulated node. */
 type Habits = {
   /** The time that the API server takes to exit after SIGTERM. */
   stopMs: number;
@@ -145,7 +144,6 @@ class SimulatedNode {
   }
 }
 
-/** Runs until there is nothing left to do or an operator is needed. */
 function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): Action {
   for (let step = 0; step < 5000; step += 1) {
     const action = nextAction(node.facts(), plan, { ready: node.ready(), gate: undefined });

@@ -23,9 +23,12 @@ export type NodePlan = {
 };
 
 export type ReloadPlan = {
-  /** How long the API server has to load the file after the write. Without inotify events, it checks once a minute. */
+  /**
+   * How long the API server has to load the file once it is written. Without inotify events, the server checks only
+   * once a minute.
+   */
   timeoutMs: number;
-  /** Falls back to a restart if the API server does not report its loaded configuration. */
+  /** Whether to fall back to a restart if the API server does not report its loaded configuration. */
   otherwiseRestart: boolean;
 };
 
@@ -127,7 +130,10 @@ function freshJournal(
   return file === undefined ? base : { ...base, file };
 }
 
-/** The API server is down, so the work must continue no matter what else has changed. */
+/**
+ * Chooses the next step while the manifest is parked. The API server is down, so the work must continue no matter what
+ * else has changed.
+ */
 function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
   const write = writeIfNeeded(facts, journal);
   if (write !== undefined) return write;
@@ -164,8 +170,8 @@ function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around
 }
 
 /**
- * The API server reloads the file by itself and reports which version it has loaded. If it rejects the new file, it
- * keeps the old one.
+ * Chooses the next step of a reload. The API server reloads the file by itself and reports which version it has loaded.
+ * If it rejects the new file, it keeps using the old one.
  */
 function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
   const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
@@ -180,7 +186,7 @@ function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: 
   return giveUp(facts, journal, { step: 'reload', output });
 }
 
-/** The fallback timeout for when the spec switches to restarts during a reload. */
+/** The timeout for a reload in progress if the spec has since switched to restarts. */
 const RELOAD_TIMEOUT_MS = 180_000;
 
 /** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
@@ -212,7 +218,7 @@ function writeIfNeeded(facts: NodeFacts, journal: Journal): Action | undefined {
   return present === journal.target ? undefined : { do: 'write', which: 'target' };
 }
 
-/** No process reads the key file at run time, so a change needs no restart. */
+/** Whether the key file is up to date. No process reads it at run time, so changing it needs no restart. */
 function isKeyRight(facts: NodeFacts, plan: NodePlan): boolean {
   return plan.keyTarget === undefined || facts.keyHash === plan.keyTarget;
 }
@@ -222,7 +228,10 @@ function oldProcesses(facts: NodeFacts): readonly NodeProcess[] {
   return ca === undefined ? [] : facts.processes.filter(({ ageMs }) => ageMs >= ca.ageMs);
 }
 
-/** Detects an old process either by its age or by its ID, which clock changes do not affect. */
+/**
+ * Whether an old API server process is still running. It checks process IDs as well as ages, because IDs are unaffected
+ * by clock changes.
+ */
 function isOld(facts: NodeFacts, journal: Journal): boolean {
   return (
     oldProcesses(facts).length > 0 || facts.processes.some(({ id }) => journal.oldProcesses.includes(id))

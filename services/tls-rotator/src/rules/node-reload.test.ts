@@ -63,7 +63,6 @@ class ReloadingNode {
   }
 }
 
-/** Runs until there is nothing left to do or an operator is needed. */
 function run(node: ReloadingNode, plan = PLAN): Action {
   for (let step = 0; step < 200; step += 1) {
     const action = node.next(plan);
@@ -122,7 +121,7 @@ describe('a node whose API server reloads the file', () => {
     assert.equal(begun.do === 'begin' && begun.journal.apply, 'restart');
     node.apply(begun);
     node.apply(node.next(plan));
-    // A metric that appears later does not affect work in progress.
+    // If the metric appears after work has started, the node still gets a restart.
     node.loaded = 'old';
     assert.equal(nextAction(node.facts(), plan, { ...AROUND, gate: undefined }).do, 'arm');
   });

@@ -40,15 +40,18 @@ function normalize(host: string): string {
   return isIP(host) === 6 ? new URL(`tcp://[${host}]`).hostname.slice(1, -1) : host.toLowerCase();
 }
 
-/** A wildcard matches exactly one label. A host that is itself a wildcard needs the same wildcard. */
+/**
+ * Whether the certificate covers the host. A wildcard matches exactly one label, and a wildcard host is covered only by
+ * the same wildcard.
+ */
 export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean {
   const name = normalize(host);
   return hosts.includes(name) || (isIP(name) === 0 && hosts.includes(name.replace(/^[^.]+\./u, '*.')));
 }
 
 /**
- * Explains why clients that accept the current certificates might reject the next one, or returns undefined if they
- * would not.
+ * Explains why clients that accept the current certificates might reject the next one, or returns undefined if there is
+ * no such risk.
  */
 export function findLoss(present: readonly Leaf[], next: Leaf): string | undefined {
   const dropped = [...new Set(present.flatMap(({ hosts }) => hosts))].filter(

@@ -1,6 +1,5 @@
 import { bundleHolds, hashOf, joinBundles } from './certificates.ts';
 
-/** The known state of one node in a rollout. */
 export type NodeView = {
   name: string;
   /** Whether the node's own API server is ready. */

@@ -74,7 +74,7 @@ export function ownerOf(
   return first?.name;
 }
 
-/** The history of a Secret that something else also writes to. Times are in epoch milliseconds. */
+/** The history of a Secret that another program keeps overwriting. Times are in epoch milliseconds. */
 export type Contest = {
   /** The most recent times that we had to restore the Secret. */
   fights: readonly number[];
@@ -97,7 +97,9 @@ export function isContested(contest: Contest, nowMs: number): boolean {
   return nowMs < contest.backOffUntilMs;
 }
 
-/** Records that we restored a target after someone else changed it. Three times in ten minutes makes it contested. */
+/**
+ * Records that we restored a target after someone else changed it. Three restores in ten minutes mark it as contested.
+ */
 export function noteFight(contest: Contest, nowMs: number): Contest {
   const last = contest.fights.at(-1) ?? 0;
   const rounds = nowMs - Math.max(last, contest.backOffUntilMs) > CALM_MS ? 0 : contest.rounds;

@@ -12,7 +12,6 @@ const WATCHER: SyncWatcher = {
   targetContested() {},
 };
 
-/** A fake API server with one Secret per namespace. */
 function clusterOf(types: Readonly<Record<string, string>>) {
   const views = new Map<string, TargetView>();
   const secretOf = (namespace: string, type: string, data: Secret['data'] = {}): Secret => ({

@@ -56,7 +56,7 @@ const SHOWN_FAILURES = 20;
 
 /** The state kept for one target between passes of an IngressTLS. */
 type Memory = {
-  /** Programs that change the Secret are tracked separately from those that delete it. */
+  /** Conflicts over changes to the Secret are tracked separately from conflicts over its deletion. */
   contests: { changed: Contest; deleted: Contest };
   written: string | undefined;
   failure: Attempt | undefined;
@@ -146,7 +146,10 @@ type SyncPlan = {
   failures: readonly Failure[];
 };
 
-/** A target that has held our certificate is not new, so whatever another program puts there is overwritten. */
+/**
+ * Returns the reason, if any, to keep a new target's certificate. Once a target has held our certificate, anything that
+ * another program puts there is overwritten.
+ */
 function whyKeep(job: SyncJob, mine: Memory | undefined, seen: TargetView | undefined): string | undefined {
   return mine?.written === undefined && seen?.leaf !== undefined ? job.whyKeep?.(seen.leaf) : undefined;
 }
@@ -212,7 +215,6 @@ export type SecretSync = {
   run(job: SyncJob): Promise<SyncResult>;
   /** Predicts what `run` would do from cached state, without writing anything. */
   plan(job: SyncJob): SyncPlan;
-  /** Discards the state of a deleted IngressTLS. */
   forget(owner: string): void;
 };
 
@@ -303,7 +305,7 @@ async function writeOne(
   watcher.targetWritten({ namespace, secretName, outcome: result.outcome });
   // The Secret had our content and the source is unchanged, so another program changed it.
   if (mine.written === wanted) {
-    // A deletion also counts as a change. However, a contest over changes does not stop us from recreating a deleted
+    // A deletion also counts as a change. But even while we are backing off from changes, we still recreate a deleted
     // Secret.
     for (const kind of seen === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
       if (isContested(mine.contests[kind], Date.now())) continue;

@@ -23,7 +23,9 @@ const AT_ONCE = 16;
 const MAX_CHECKED = 5000;
 const MAX_SHOWN = 100;
 
-/** Connects to each ingress host and compares its certificate with the source. Failures are part of the result. */
+/**
+ * Connects to each ingress host and compares its certificate with the source. Failures are returned rather than thrown.
+ */
 export async function checkHosts(client: KubeClient, check: HostCheck, stop: AbortSignal): Promise<Served> {
   const {
     spec: { verify },
@@ -92,7 +94,10 @@ async function* listHosts(
   } while (next !== '');
 }
 
-/** Addresses come from the ingress controller and never from DNS, because any tenant can put any host in an Ingress. */
+/**
+ * Lists the hosts to check. Their addresses come from the ingress controller and never from DNS, because any tenant can
+ * put any host in an Ingress.
+ */
 function hostsOf(
   { metadata, spec, status }: Ingress,
   secrets: ReadonlySet<string>,

@@ -17,7 +17,7 @@ export type HostChecker = Disposable & {
 type Memory = { sign: string; served?: Served; dueAtMs: number; tries: number; stop: AbortController };
 
 /**
- * @param everyMs the interval between checks. It starts out shorter while a host is not serving the source.
+ * @param everyMs the interval between checks. Failed checks are retried sooner, backing off to this interval.
  * @param onResult called with the IngressTLS's name when a check finishes
  */
 export function createHostChecker(

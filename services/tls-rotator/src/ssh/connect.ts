@@ -10,7 +10,7 @@ import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from '.
 import { checkHostKey, hasOnlyAuthority, pinnedTypes } from './known-hosts.ts';
 import { connectOpenSsh } from './openssh.ts';
 
-/** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED of RFC 4254. */
+/** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED, from RFC 4254. */
 const PROHIBITED = 1;
 const CONNECT_MS = 15_000;
 /** The signature algorithms for each key type. SHA-1 is deliberately excluded. */

@@ -12,7 +12,6 @@ export type SshTarget = {
 };
 export type SshResult = { code: number; stdout: string; stderr: string };
 
-/** An SSH connection to one node. */
 export type Ssh = AsyncDisposable & {
   /** @throws ColonnadeError `unavailable` if the connection drops or the command times out */
   run(command: string, input: string, timeoutMs: number): Promise<SshResult>;
@@ -65,7 +64,10 @@ export function readSshKey(text: string): string {
   );
 }
 
-/** Writes the format from OpenSSH's PROTOCOL.key, the only one in which SSH programs read Ed25519 keys. */
+/**
+ * Encodes a key in OpenSSH's own format (PROTOCOL.key), which is the only format that SSH programs accept for Ed25519
+ * keys.
+ */
 function writeOpenSsh(key: KeyObject): string {
   const { x = '', d = '' } = key.export({ format: 'jwk' });
   const [open, secret] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];

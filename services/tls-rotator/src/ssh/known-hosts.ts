@@ -15,7 +15,7 @@ export type KnownHost = {
 
 type HostKeyVerdict =
   | { ok: true }
-  /** `changed` means that only other keys, of any type, are pinned. `new` means that none is. */
+  /** `changed` means that the host has pinned keys, but not this one. `new` means that it has none. */
   | { ok: false; why: 'revoked' | 'changed' | 'new' };
 
 const DEFAULT_PORT = 22;
@@ -24,7 +24,7 @@ const MARKERS: Readonly<Record<string, KnownHost['marker']>> = {
   '@cert-authority': 'cert-authority',
 };
 
-/** Parses the lines that OpenSSH would use, and skips unreadable ones as it does. */
+/** Parses a known_hosts file, skipping unreadable lines as OpenSSH does. */
 export function parseKnownHosts(text: string): KnownHost[] {
   return text.split(/\r?\n/u).flatMap((line) => parseLine(line.replace(/^[ \t]+/u, '')) ?? []);
 }
@@ -42,7 +42,7 @@ function parseLine(line: string): KnownHost | undefined {
   if (!hosts || !type || !encoded || !/^[A-Za-z0-9+/]+={0,2}$/u.test(encoded)) return undefined;
   const key = Buffer.from(encoded, 'base64');
   if (encoded.length % 4 !== 0 || typeOfKey(key) !== type) return undefined;
-  // Ignore a truncated key, so that a line without a port can still match.
+  // Skip a truncated key, so that it doesn't prevent the fallback to a line without a port.
   if (ssh2.utils.parseKey(`${type} ${encoded}`) instanceof Error) return undefined;
   return { marker, hosts, type, key };
 }
@@ -103,7 +103,7 @@ function matchesHashed(hosts: string, name: string): boolean {
   return expected === hash;
 }
 
-/** Supports only `*` and `?`. It is iterative, so that no pattern can take exponential time. */
+/** Matches a pattern with `*` and `?`. It avoids recursion, so that no pattern can take exponential time. */
 function matchesPattern(pattern: string, text: string): boolean {
   let [p, t, star, mark] = [0, 0, -1, 0];
   while (t < text.length) {
