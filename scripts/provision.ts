@@ -72,7 +72,10 @@ function readArguments() {
 
 const MIB = 1024 * 1024;
 
-/** Each option has the same effect as its variable, but also confirms a change that removes something. */
+/**
+ * Settings that can remove something when they change. The environment variable alone is not enough for such a
+ * change: the operator must confirm it with the command-line option, which also sets the value.
+ */
 const REMOVING = {
   replicas: { env: 'NATS_REPLICAS', option: 'replicas' },
   maxEventsBytes: { env: 'EVENTS_MAX_MIB', option: 'events-max-mib' },

@@ -58,7 +58,7 @@ async function rewrap(): Promise<RewrapView> {
   });
 }
 
-/** Dumps what the store and its readers return, excluding the key wrapping. */
+/** Dumps the stored pillars, their histories and the clock, without the fields that a rewrap changes. */
 async function everything(): Promise<string> {
   await using store = await openSqliteStore({ path: world.storePath });
   const all = { after: undefined, limit: 500 };

@@ -23,7 +23,8 @@ const HANGS_MS = 20_000;
 export const HTTP_LIMIT_MS = HANGS_MS + 1000;
 
 /**
- * These statuses mean that the client's view was out of date. Any other 4xx would blame the caller for a server fault.
+ * These statuses are expected when the client's view is out of date. The workload sends only valid requests, so any
+ * other 4xx, except `in_flight`, is a server bug.
  */
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 

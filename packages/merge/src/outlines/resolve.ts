@@ -308,7 +308,7 @@ export function createResolver(
     };
   }
 
-  /** @param isPlain stop at a whole secret, so that errors can't reveal which keys it has */
+  /** @param isPlain if true, don't look inside a secret, so that errors can't reveal its keys */
   function locate(reference: Reference, isPlain = false): Place {
     const { name, keys } = reference;
     if (isGrainReference(reference))

@@ -105,8 +105,8 @@ export function createScheduler(
 type Failure = { why: string; initialMs: number };
 
 /**
- * @returns the failure if the whole generation must be retried. Individual minions that failed have their own retry
- * delays.
+ * Returns a `Failure` only when the whole generation needs a retry. Minions that fail individually are retried on
+ * their own schedules.
  */
 async function generateOnce(...asked: Parameters<typeof generate>): Promise<Failure | undefined> {
   const [, id, , deps] = asked;

@@ -104,8 +104,8 @@ export async function publishServiceEvent(
     allowDuplicate: true,
   };
   return await room.store(message, call, async () => {
-    // Otherwise the client would buffer the event and send it after reconnecting, even though the service was told that
-    // it failed.
+    // Fail early when disconnected. The NATS client would buffer the event and send it after reconnecting, even though
+    // we had already told the service that publishing failed.
     if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
     return await bus.publishDurable(message, call);
   });

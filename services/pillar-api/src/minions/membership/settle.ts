@@ -75,7 +75,7 @@ export async function settleMinion(estate: Estate, master: string, id: string, b
     const change = changeOf(minion, inventory, ruling);
     if (change === undefined || (await write(estate, [change], by))) seen = now;
   }
-  throw new ColonnadeError('conflict', 'memberships by rule kept changing; try again');
+  throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
 
 /**
@@ -95,7 +95,7 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
       else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
     }
   }
-  throw new ColonnadeError('conflict', 'memberships by rule kept changing; try again');
+  throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
 
 /** Holds the minions in memory, and streams their inventories, which are much larger. */
