@@ -179,7 +179,7 @@ export function testOutlines(cli: () => Cli): void {
     await refused('pillar create state --value-file state.sls', 7, /readable.*--as yaml.*--as text/u);
     await run('pillar create state --value-file state.sls --as text');
     await refused('pillar set state', 7, /standard input is read as text/u, text);
-    assert.match(await run('pillar set state', { stdin: '!ref db:host' }), /warning: .* has !ref/u);
+    assert.match(await run('pillar set state', { stdin: '!ref db:host' }), /warning: .* contains !ref/u);
   });
 
   test("a rotation says what it replaced, and a reveal mentions a minion's own value", async () => {

@@ -80,7 +80,11 @@ export async function findTypeChanges(
     const old = before[i];
     if (old === undefined || old === newType) return [];
     return [
-      { line, detail: `the secret is ${nameType(old)}, and becomes ${nameType(newType)}`, isOfSecret: true },
+      {
+        line,
+        detail: `the secret will change from ${nameType(old)} to ${nameType(newType)}`,
+        isOfSecret: true,
+      },
     ];
   });
 }
