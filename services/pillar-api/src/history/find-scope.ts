@@ -20,7 +20,7 @@ export async function findScope(store: Store, asked: string): Promise<string> {
   if ((await store.readScopePage(asked, first)).marks.length > 0) return asked;
   const pillarenv = await completeScope(store, asked);
   if (await exists(store, pillarenv)) return pillarenv;
-  const how = 'give base, collection:ID, or the pillarenv of a present or deleted pillar';
+  const how = 'give base, collection:ID, or the pillarenv of a current or deleted pillar';
   throw new ColonnadeError('not_found', `pillarenv: no such scope; ${how}`, missing('scope', 'pillarenv'));
 }
 

@@ -1,18 +1,29 @@
 // List items have no keys, so they are matched by content when checking whether a secret has moved.
 import { canonicalText, isMapping, type Value } from '@colonnade/value';
-import { memberOf, type Tag, tagOf } from '@colonnade/value/outline';
+import { memberOf, type Step, type Tag, tagOf } from '@colonnade/value/outline';
 
-/** An item's plain fields by path, and the paths of its secrets. Each step of a path ends with a newline. */
-type Fields = { plain: Map<string, string>; secrets: string[] };
+const SECRET = Symbol('secret');
+/** A value as a tree whose leaves are secrets and the texts of plain fields. */
+type Fields = typeof SECRET | string | Map<Step, Fields>;
+/** The number of field comparisons that remain. */
+type Budget = { left: number };
 
 const SECRET_TAGS: readonly (Tag | undefined)[] = ['!sealed', '!generate', '!secret-ref', '!secret-text'];
-const [UNLIKE, OVERLAPPING, EQUAL] = [0, 1, 2];
+const EQUAL = 2;
+
+/** Each edited item is compared with every other, so one budget limits the work for all the lists in a value. */
+export const createBudget = (): Budget => ({ left: 10_000_000 });
 
 /**
  * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission, and the
- * rest are paired in order. An item with a secret stays unpaired if it takes on the plain fields of another item.
+ * rest are paired in order. An item with a secret stays unpaired if it takes on the plain fields of another item, or if
+ * the budget runs out before that is ruled out.
  */
-export function pairItems(before: readonly Value[], after: readonly Value[]): (number | undefined)[] {
+export function pairItems(
+  before: readonly Value[],
+  after: readonly Value[],
+  budget: Budget,
+): (number | undefined)[] {
   const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
   const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
   const rest = new Set(before.keys()).difference(new Set(equal)).values();
@@ -20,39 +31,49 @@ export function pairItems(before: readonly Value[], after: readonly Value[]): (n
   return after.map((item, i) => {
     const at = equal[i] ?? rest.next().value;
     if (at === undefined || at === equal[i]) return at;
-    earlier ??= before.map((one) => fieldsOf(one));
-    return imitates(fieldsOf(item), earlier[at] as Fields, earlier) ? undefined : at;
+    earlier ??= before.map(fieldsOf);
+    return imitates(fieldsOf(item), earlier[at] as Fields, earlier, budget) ? undefined : at;
   });
 }
 
 /** Whether an edited item that holds a secret now resembles one of the `others` more than its previous version. */
-function imitates(item: Fields, former: Fields, others: readonly Fields[]): boolean {
-  if (item.secrets.length === 0) return false;
-  const own = likeness(item, former);
+function imitates(item: Fields, former: Fields, others: readonly Fields[], budget: Budget): boolean {
+  if (!hasSecret(item)) return false;
+  const own = likeness(item, former, budget);
   if (own === EQUAL) return false;
-  return others.some((other) => likeness(item, other) > Math.max(own, likeness(former, other)));
+  return others.some((other) => {
+    if (budget.left < 0) return true;
+    const now = likeness(item, other, budget);
+    return now > own && now > likeness(former, other, budget);
+  });
 }
 
-/**
- * Compares two items' plain fields, skipping paths where either has a secret. They overlap if one has all the fields of
- * the other.
- */
-function likeness(a: Fields, b: Fields): number {
-  const outside = ({ plain }: Fields, { secrets }: Fields) =>
-    [...plain].filter(([path]) => !secrets.some((secret) => path.startsWith(secret)));
-  const [ofA, ofB] = [outside(a, b), outside(b, a)];
-  const shared = ofA.filter(([path, text]) => b.plain.get(path) === text).length;
-  if (shared === 0 || shared < Math.min(ofA.length, ofB.length)) return UNLIKE;
-  return ofA.length === ofB.length ? EQUAL : OVERLAPPING;
+/** Returns 1 if one item has all the plain fields of the other, 2 if each does, and otherwise 0. */
+function likeness(a: Fields, b: Fields, budget: Budget): number {
+  return Number(countShared(a, b, budget) > 0) + Number(countShared(b, a, budget) > 0);
 }
 
-function fieldsOf(value: Value, path = '', fields: Fields = { plain: new Map(), secrets: [] }): Fields {
-  if (SECRET_TAGS.includes(tagOf(value))) fields.secrets.push(path);
-  else if (Array.isArray(value))
-    for (const [i, one] of value.entries()) fieldsOf(one, `${path}${i}\n`, fields);
-  else if (isMapping(value) && tagOf(value) === undefined)
-    for (const key of Object.keys(value))
-      fieldsOf(memberOf(value, key), `${path}${JSON.stringify(key)}\n`, fields);
-  else fields.plain.set(path, canonicalText(value));
-  return fields;
+/** Counts the plain fields of `a`, except where `b` has a secret. Returns -1 if `b` lacks any of them. */
+function countShared(a: Fields, b: Fields | undefined, budget: Budget): number {
+  budget.left -= 1;
+  if (a === SECRET || b === SECRET) return 0;
+  if (typeof a === 'string') return a === b ? 1 : -1;
+  let count = 0;
+  for (const [step, one] of a) {
+    const shared = countShared(one, b instanceof Map ? b.get(step) : undefined, budget);
+    if (shared < 0) return -1;
+    count += shared;
+  }
+  return count;
+}
+
+function hasSecret(fields: Fields): boolean {
+  return fields instanceof Map ? [...fields.values()].some(hasSecret) : fields === SECRET;
+}
+
+function fieldsOf(value: Value): Fields {
+  if (SECRET_TAGS.includes(tagOf(value))) return SECRET;
+  if (Array.isArray(value)) return new Map<Step, Fields>(value.map(fieldsOf).entries());
+  if (!isMapping(value) || tagOf(value) !== undefined) return canonicalText(value);
+  return new Map<Step, Fields>(Object.keys(value).map((key) => [key, fieldsOf(memberOf(value, key))]));
 }

@@ -24,7 +24,7 @@ import { follow } from '../../effects/graph.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import type { PillarChange } from '../../estate/change.ts';
 import { everyRow } from '../../estate/estate.ts';
-import { pairItems } from './list-items.ts';
+import { createBudget, pairItems } from './list-items.ts';
 
 export type PlaceParts = {
   store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines'>;
@@ -105,12 +105,13 @@ function generatedNamesIn(outline: Value): string[] {
 /** Returns a function that takes a marker in `after` and finds the value at the same location in `before`. */
 function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
   const pairings = new Map<Value, (number | undefined)[]>();
+  const budget = createBudget();
   const [earlier, later] = [before && outlineIn(before), outlineIn(after)];
   return ({ path }: FoundMarker): Value | undefined => {
     let [was, is] = [earlier, later];
     for (const step of path) {
       if (Array.isArray(was) && Array.isArray(is)) {
-        if (!pairings.has(is)) pairings.set(is, pairItems(was, is));
+        if (!pairings.has(is)) pairings.set(is, pairItems(was, is, budget));
         was = was[pairings.get(is)?.[step as number] ?? -1];
       } else {
         const isThere = typeof step === 'string' && was !== undefined && isMapping(was) && !isMarker(was);
