@@ -273,7 +273,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   await untilStatusSays(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
   await until('a write', async () => assert.equal((await write()).status, 201));
-  await untilGone(/stores nothing|disk|is unreachable|does not answer/u);
+  await untilGone(/stores nothing|disk|is unreachable|is not responding|does not answer/u);
 });
 
 test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {
