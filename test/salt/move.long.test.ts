@@ -230,6 +230,16 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     assert.match(await stored('/collections'), /"items":\[\]/u);
   });
 
+  test('a refused token is reported without a traceback', async () => {
+    await writeFile(fileOf('secrets', 'wrong'), 'wrong', { mode: 0o600 });
+    const { code, text } = await salt.saltRun('colonnade.export', fileOf('secrets', 'wrong'));
+    assert.match(text, /answered 401.*the token is wrong/u);
+    const missing = await salt.saltRun('colonnade.export', fileOf('secrets', 'missing'));
+    assert.match(missing.text, /COLONNADE_MISCONFIGURED/u);
+    assert.doesNotMatch(text + missing.text, /Traceback/u);
+    assert.deepEqual([code, missing.code], [1, 1]);
+  });
+
   test('the runner sends the inventory of a running minion', async () => {
     const { value, text } = await salt.saltRun('colonnade.inventory', RUNNING);
     assert.deepEqual(value, { sent: 1 }, text);
@@ -275,7 +285,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     }
     await write.remove(pid);
     assert.match(summary, /Do not switch yet/u);
-    assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
+    assert.deepEqual([code, problems], [1, ['web-1: nginx differs at nginx:sample_rate']]);
   });
 
   test('every highstate is unchanged after the files are removed', async () => {

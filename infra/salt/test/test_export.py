@@ -11,8 +11,10 @@ import unittest
 from unittest import mock
 
 from colonnade_salt.lib.api import ApiError
-from colonnade_salt.lib.export import rules
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.export import comparison, rules
 from colonnade_salt.lib.export.dimensions import survey_grains
+from colonnade_salt.lib.export.doubts import find_doubts
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
 from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
@@ -23,12 +25,12 @@ from colonnade_salt.lib.export.proof import prove as prove_file
 from colonnade_salt.lib.export.secrecy import Secrecy
 from colonnade_salt.lib.export.secret_fields import Pillar
 from colonnade_salt.lib.export.secret_guess import looks_secret
-from colonnade_salt.lib.export.shared_secrets import share_secrets
+from colonnade_salt.lib.export.shared_secrets import find_copies, share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
 from colonnade_salt.lib.export.thresholds import numbers_in, values_around
 from colonnade_salt.lib.export.upgraded import find_outdated
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
-from colonnade_salt.lib.export.wording import format_warnings
+from colonnade_salt.lib.export.wording import format_warnings, refusals_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
@@ -40,11 +42,11 @@ GRAINS = {
 SENT = ["os", "roles"]
 
 
-def plan_of(files, strategy="deep", minions=GRAINS):
+def plan_of(files, strategy="deep", minions=GRAINS, sent=SENT, numbers=(), name="x"):
     """
-    The plan, the estate, and the number of renderings that the proofs took.
+    The plan, the estate, the number of renderings that the proofs took, and the warnings.
 
-    ``files``: for each target, its members and a function from an id and grains to the value of the name ``x``.
+    ``files``: for each target, its members and a function from an id and grains to the value of ``name``.
     """
     estate, renderings = Estate(), []
     listed = [(("base", target, "compound"), [("base", f"f{at}")]) for at, target in enumerate(files)]
@@ -52,9 +54,9 @@ def plan_of(files, strategy="deep", minions=GRAINS):
     for minion, grains in minions.items():
         values = {file: value(minion, grains) for file, (members, value) in by_file.items() if minion in members}
         result = {
-            "pillar": {"x": text_of(merge_all(values.values(), strategy))} if values else {},
+            "pillar": {name: text_of(merge_all(values.values(), strategy))} if values else {},
             "targets": [(target, [file], file in values) for target, [file] in listed],
-            "files": [(file, {"x": text_of(value)}, []) for file, value in values.items()],
+            "files": [(file, {name: text_of(value)}, []) for file, value in values.items()],
         }
         estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "used": [], "notes": []})
 
@@ -64,18 +66,28 @@ def plan_of(files, strategy="deep", minions=GRAINS):
             if not task["file"]:
                 return {text_of(file): text_of([target]) for target, [file] in listed}, set()
             try:
-                return {"x": text_of(by_file[task["file"]][1](minion, grains))}, {"id", *SENT}
-            except KeyError:
-                return None, {"id", *SENT}
+                return {name: text_of(by_file[task["file"]][1](minion, grains))}, {"id", *SENT, *sent}
+            except (KeyError, TypeError):
+                return None, {"id", *SENT, *sent}
 
-        return prove_file(render, task, survey_grains(list(minions.values()), SENT), {})
+        return prove_file(render, task, survey_grains(list(minions.values()), sent), dict.fromkeys(numbers, True))
 
-    layers = find_layers(estate, prove(top_task(estate, SENT)), {}, SENT)
+    top_proof = prove(top_task(estate, sent))
+    layers = find_layers(estate, top_proof, {}, sent)
     for layer in layers:
-        layer.proof = prove(task_of(estate, layer, SENT))
+        layer.proof = prove(task_of(estate, layer, sent))
     plan = Plan(estate, "m", strategy)
     plan.add_layers(layers)
-    return plan, estate, len(renderings)
+    warnings = format_warnings(find_doubts(estate, layers, top_proof, plan, sent, set()), is_brief=False)
+    return plan, estate, len(renderings), warnings
+
+
+def import_without_salt(module, *others):
+    """Import a module of the export with mocks for Salt and for some of our ``others``."""
+    names = ["salt", "salt.loader", "salt.utils", "salt.utils.minions"]
+    names += [f"colonnade_salt.lib.{one}" for one in others]
+    with mock.patch.dict(sys.modules, {name: mock.Mock() for name in names}):
+        return importlib.import_module(f"colonnade_salt.lib.export.{module}")
 
 
 class Rules(unittest.TestCase):
@@ -113,8 +125,44 @@ class Rules(unittest.TestCase):
             rule = rules.rule_of("compound", text, {}, GRAINS.values())
             self.assertEqual(list(rules.doubtful_spellings(rule, GRAINS.values())), doubtful)
 
+    def test_a_new_rule_omits_the_target_for_all_and_an_earlier_rule_stays(self):
+        planned = rules.for_master("m", rules.rule_of("glob", "*", {}, ()), web := rules.one_of("minion_id", ["web"]))
+        short = rules.for_master("m", web)
+        for stored, wanted in ((None, short), (short, short), (planned, planned), (rules.for_master("m"), short)):
+            self.assertEqual(rules.rule_to_store(planned, stored), wanted)
+        self.assertIsNone(rules.rule_to_store(None, planned))
+
 
 class Warnings(unittest.TestCase):
+    def test_no_source_is_given_up_while_keep_or_skip_needs_it(self):
+        module = import_without_salt("sources")
+        opts = {"pillar_roots": {}, "ext_pillar": [{"git": ["remote"]}, {"gpg": {}}]}
+        with mock.patch.object(module, "_check_out", return_value=[{"base": []}]):
+            sources = module.Sources(opts)
+        self.assertRegex(str(list(sources.warnings([], {}, []))), "then remove git.*only other sources need: gpg")
+        for kept, skip in ((["haproxy"], []), ([], ["haproxy"])):
+            warnings = str(list(sources.warnings([], kept, skip)))
+            self.assertRegex(warnings, "must still list.*haproxy.*keep git.*still need: gpg")
+            self.assertNotIn("remove", warnings)
+
+    def test_the_value_of_an_argument_can_be_copied(self):
+        self.assertEqual(format_warnings({"add keep=": ["b", "a"]}, is_brief=True), ["add keep=a,b"])
+
+    def test_a_proved_comparison_needs_no_warning_but_a_computation_does(self):
+        def warnings(value):
+            minions = {"a": {"mem": 2048}, "b": {"mem": 16384}}
+            files = {"*": (minions, lambda _, grains: value(grains["mem"]))}
+            return [one for one in plan_of(files, "deep", minions, ["mem"], ["8000"])[3] if "mem" in one]
+
+        self.assertEqual(warnings(lambda mem: mem > 8000), [])
+        self.assertRegex(str(warnings(lambda mem: mem // 2)), "with a new value of the grain mem")
+
+    def test_the_id_is_blamed_only_for_the_keys_that_it_changes(self):
+        files = {"*": (GRAINS, lambda minion, grains: {"slot": len(minion), "repo": grains["os"]})}
+        warnings = str(plan_of(files, sent=[])[3])
+        self.assertRegex(warnings, "f0 reads the grain os [^']*: x:repo'")
+        self.assertRegex(warnings, "f0 reads the id [^']*: x:slot'")
+
     def test_long_lists_are_shortened_only_for_a_terminal(self):
         keys = [f"app:key{number:02}" for number in range(40)]
         found = {"check": keys, "add": [f"sls.a ({', '.join(keys)})", "sls.b (b)"], "short": ["c (d)"], "none": []}
@@ -142,6 +190,15 @@ class Plans(unittest.TestCase):
     def test_a_role_that_a_file_reads_divides_its_collection(self):
         plan, *_ = plan_of({"*": (GRAINS, lambda _, grains: "app" in grains.get("roles", []))})
         self.assertEqual(list(plan.collections), ["m.sls.01-f0.roles-app", "m.sls.01-f0.roles-not-app"])
+
+    def test_a_grain_reference_needs_a_file_that_fails_without_the_grain_and_does_not_control_salt(self):
+        def refers(value, name="x"):
+            plan, *_ = plan_of({"*": (GRAINS, lambda _, grains: value(grains))}, name=name)
+            return "colonnade:grains:os" in text_of([one.pillars for one in plan.collections.values()])
+
+        self.assertTrue(refers(lambda grains: f"{grains['os']}-lb"))
+        self.assertFalse(refers(lambda grains: f"{grains.get('os')}-lb"))
+        self.assertFalse(refers(lambda grains: f"{grains['os']}-lb", name="master"))
 
     def test_more_files_than_a_minion_can_have_collections_share_some(self):
         plan, *_ = plan_of({"*" + " " * at: (GRAINS, lambda *_, at=at: {str(at): at}) for at in range(70)})
@@ -175,7 +232,7 @@ class Plans(unittest.TestCase):
 
         for number in range(100):
             files = {"S@192.0.2.0/24": file(dice.sample(list(GRAINS), 3)), "G@os:Debian": file(["web1", "webx"])}
-            plan, estate, _ = plan_of(files, dice.choice(["whole", "deep", "deep_unique"]))
+            plan, estate, *_ = plan_of(files, dice.choice(["whole", "deep", "deep_unique"]))
             for minion, pillar in estate.pillars.items():
                 ruled = [one.id for one in plan.collections.values() if one.rule and minion in one.members]
                 scopes = [*(plan.collections[one].pillars for one in ruled + plan.named(minion)), plan.own[minion]]
@@ -325,6 +382,18 @@ class Secrets(unittest.TestCase):
         self.assertEqual(found, [("shared/x/pw", SHARED, 2), ("shared/x/a_b/pw", DB, 2)])
         self.assertEqual(content(own)["outline"]["pw"], {"!secret-ref": "shared/x/pw"})
 
+    def test_the_values_that_contain_a_secret_are_named_with_it(self):
+        value = {"pw": "p@ss-W0rd", "url": "pg://app:p%40ss-W0rd@db", "run": "-pp@ss-W0rd", "psk": LONG}
+        known = Secrecy(Estate(), [], [], [("x", text_of(value))]).known
+        found = find_copies([marked(value)], known)
+        self.assertEqual(found, {"whenever you change x:pw, also change its copies in": {"x:run", "x:url"}})
+
+    def test_a_sealed_field_is_not_reported_as_a_copy_of_itself(self):
+        record = {"tgt_type": "collection", "collection_id": "web", "name": "x", "value": {"ro": OF_OTHER}}
+        pillar = Pillar(record, Stored(secret={("x", "ro"): SEALED}))
+        pillar.mark(Secrecy(Estate(), [], [], [("x", text_of(record["value"]))], [("x", "ro")]), False)
+        self.assertEqual(pillar.reasons, {"x:ro is a secret in the estate"})
+
     def test_a_shared_name_of_the_estate_serves_only_the_places_that_refer_to_it(self):
         def names(stored, scope):
             first = [marked({"pw": "another password"}, one) for one in (WEB, DB)]
@@ -337,12 +406,40 @@ class Secrets(unittest.TestCase):
         self.assertEqual(names(refers, DB), ["shared/x/pw-2", "shared/x/pw-3"])
 
 
+class Comparisons(unittest.TestCase):
+    def problems(self, answers, readable=()):
+        """Every minion should get ``x: {a: 1, b: 2}``. An answer is its ``x`` in Colonnade, or the code of an error."""
+
+        def bridge(minion):
+            if isinstance(answer := answers[minion], str):
+                raise ColonnadeError(answer, f"request 1-{len(minion)}: why")
+            return {"x": answer}
+
+        estate = Estate({one: one for one in answers}, pillars=dict.fromkeys(answers, {"x": '{"a":1,"b":2}'}))
+        with mock.patch.object(comparison, "names_with_readable_keys", return_value=set(readable)):
+            return comparison.compare({}, {"api_token": "t"}, estate, bridge, [], answers)["problems"]
+
+    def test_only_an_error_that_concerns_all_minions_stops_the_comparison(self):
+        answers = {"a": "bad_request", "bb": "bad_request", "c": 1, "d": "timeout", "e": 1}
+        wanted = ["a, bb: COLONNADE_BAD_REQUEST: why", "d: COLONNADE_TIMEOUT: why", "c: x differs"]
+        self.assertEqual(self.problems(answers), wanted)
+
+    def test_keys_are_named_unless_they_may_be_secret(self):
+        answers = {"a": {"a": 1, "b": 3}, "b": {"b": 2, "a": 1}}
+        wanted = ["a: x differs at x:b", "b: x differs in the order of its keys"]
+        self.assertEqual(self.problems(answers, ["x"]), wanted)
+        self.assertEqual(self.problems(answers)[0], "a: x differs")
+
+
 class Errors(unittest.TestCase):
+    def test_existing_secrets_are_one_problem_that_names_the_argument(self):
+        records = [{"kind": "pillar", "name": name} for name in "abc"]
+        refused = [{"line": line, "code": "secret_immutable", "detail": "allow replace_secrets"} for line in (1, 2, 3)]
+        wanted = ["pillar c: seal it", "secrets already exist in a, b: to overwrite them, add replace_secrets=True"]
+        self.assertEqual(refusals_of(records, refused, {3: ["seal it"]}, str), wanted)
+
     def test_a_crashed_worker_shows_only_the_type_of_its_exception(self):
-        salt = dict.fromkeys(("salt", "salt.loader", "salt.utils", "salt.utils.minions"), mock.Mock())
-        ours = {f"colonnade_salt.lib.{name}": mock.Mock() for name in ("fleet", "export.sources", "export.worker")}
-        with mock.patch.dict(sys.modules, {**salt, **ours}):
-            render = importlib.import_module("colonnade_salt.lib.export.render")
+        render = import_without_salt("render", "fleet", "export.sources", "export.worker")
         with mock.patch.object(render, "_WORKER", f"raise KeyError({OF_OTHER!r})"):
             [result] = render.run_worker({"tasks": [{}]})
         self.assertRegex(result["error"], r"^Salt stopped with code 1 \(KeyError\): to see why")

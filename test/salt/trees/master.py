@@ -47,8 +47,12 @@ class Master:
         config.update(id="salt_master", interface="127.0.0.1", root_dir=str(self.folder), pillar_roots=roots)
         (self.folder / "master").write_text(json.dumps({**config, "colonnade": self._options}))
         self.opts = salt.config.master_config(str(self.folder / "master"))
+        self.accept(minions)
+
+    def accept(self, minions):
+        """Accept the keys of these minions, and cache their grains."""
         keys = pathlib.Path(self.opts["pki_dir"], "minions")
-        keys.mkdir(parents=True)
+        keys.mkdir(parents=True, exist_ok=True)
         for minion, grains in minions.items():
             (keys / minion).write_text("key")
             salt.cache.factory(self.opts).store("grains", minion, with_names(minion, grains))

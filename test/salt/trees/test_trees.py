@@ -46,6 +46,10 @@ def warned_paths(warnings, grains):
     """Yield the paths that the warnings name for a minion with these grains."""
     for warning in warnings:
         reason, _, subjects = warning.rpartition(": ")
+        if "add keep=" in warning:
+            subjects = warning.rpartition("=")[2].replace(",", ", ")
+        if reason.startswith("whenever you change"):
+            continue
         if unknown := re.match(r"if the grain (\w+) of a new minion is not one of (.*), check", reason):
             if str(grains[unknown[1]]) in unknown[2].split(", "):
                 continue
@@ -137,7 +141,7 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
         own = "so a new minion needs its own value for"
         for warning in (
             f"common reads the id, {own}: login:password",
-            f"common reads the id and the grain cpus (inventory_grains lacks cpus), {own}: node:workers",
+            f"common reads the grain cpus (inventory_grains lacks cpus), {own}: node:workers",
             f"mail reads the id, {own}: slot",
         ):
             self.assertIn(warning, warnings)
@@ -270,7 +274,7 @@ base:
         places, secrets = master.stored().keys(), whole_secrets()
         self.assertLessEqual({("01-all", "users"), ("01-all", "licence"), ("db1", "db")}, secrets)
         master.write({"users.sls": files["users.sls"].replace("uid: 1", "uid: 2") + "\nmotd: new"})
-        self.assertIn("allow replace_secrets", str(master.export()["problems"]))
+        self.assertIn("add replace_secrets=True", str(master.export()["problems"]))
         report = self.moved(master, replace_secrets=True)
         self.assertEqual((master.stored().keys() - {("01-all", "motd")}, whole_secrets()), (places, secrets))
         self.assertRegex(report["warnings"][0], "restructure=True.*wrong value for: db, disks, me, place$")
@@ -338,9 +342,9 @@ base:
         for report in (master.export(), master.compare()):
             self.assertRegex(str(report.get("problems")), "web1, web2: the pillarenv is unknown.*pillarenv=NAME")
         warnings = self.moved(master, pillarenv="base")["warnings"]
-        self.assertRegex(warnings[-1], "^these environments are not exported.*override.*: dev$")
+        self.assertRegex(warnings[-1], "^the environment dev is not exported.*pillarenv=dev$")
         self.assertEqual(master.add("web3", NORTH), {"release": "stable"})
-        self.assertEqual(master.compare(pillarenv="dev")["problems"], ["web1, web2: release differs"])
+        self.assertEqual(master.compare(pillarenv="dev")["problems"][0], "web1, web2: release differs")
 
         (master.folder / "hosts").write_text(json.dumps({"web3": SOUTH, "other": SOUTH}))
         self.assertEqual(send_inventories(master.opts, "web*", master.folder / "hosts"), {"sent": 1})
@@ -398,10 +402,10 @@ def lease(*words):
         calls = (master.folder / "pillars" / "modules" / "store.py.log").read_text().splitlines()
         real = {call for call in calls if not re.fullmatch(r"\S+ \S+\.invalid \S+\.invalid", call)}
         self.assertEqual(real, {"north web-1 a.example", "south web-2 b.example"})
-        frozen = "and Colonnade keeps only today's answers; if they can change, use keep= for"
+        frozen = "and Colonnade keeps only today's answers; if they can change, add keep="
         for warning in (
-            f"db calls store.lease, {frozen}: db_password",
-            f"mine calls saltutil.runner, {frozen}: peers",
+            f"db calls store.lease, {frozen}db_password",
+            f"mine calls saltutil.runner, {frozen}peers",
             "net reads the grain net (inventory_grains lacks net), so a new minion needs its own value for: ip",
         ):
             self.assertIn(warning, report["warnings"])
@@ -507,11 +511,34 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         sources = {"roots": {"base": "local"}, "repositories": {"repo": "base"}}
         master = Master(SETTINGS, files, {"web1": NORTH, "db1": SOUTH}, **sources, **config)
         report = self.moved(master)
-        self.assertEqual(report["secrets"], {"app": "app:word is encrypted", "licence": "licence is encrypted"})
+        why = "was encrypted in its file"
+        self.assertEqual(report["secrets"], {"app": f"app:word {why}", "licence": f"licence {why}"})
         self.assertIn("sls.02-git2.app", report["collections"])
         self.assertRegex(str(report["warnings"]), "right after git.*not exported.*: cmd_json.*need: gpg")
         self.assert_as_files(master, "web2", SOUTH)
         self.assertNotIn("opened-by-gpg", str(master.stored()))
+
+        report = master.export(keep="licence", apply=False)
+        self.assertEqual(report["kept"], {"licence": "stays in git2.app"})
+        self.assertRegex(str(report["warnings"]), r"still list.*\(licence\).*keep git.*still need: gpg")
+        self.assertRegex(report["records"]["collections"], "^0 to create, 0 to update")
+        self.assertRegex(master.export()["problems"][0], "^secrets already exist in shared/.*add replace_secrets=True$")
+
+        master.accept({"web0": NORTH, "web1": SOUTH})
+        error, *problems = master.compare()["problems"]
+        self.assertRegex(error, "^web0: COLONNADE_BAD_REQUEST")
+        self.assertEqual(
+            problems,
+            [
+                "web1: app differs at app:place",
+                "web0: Colonnade has no inventory yet: run salt-run colonnade.inventory",
+                "web1: the inventory is out of date for area, virtual: run salt-run colonnade.inventory",
+            ],
+        )
+        self.assertEqual(send_inventories(master.opts, "*", cached=True), {"sent": 3})
+        self.assertRegex(str(master.compare()), "All 3 minions get the same")
+        master.opts.update(pillar_roots={}, ext_pillar=[])
+        self.assertRegex(master.compare(pillarenv="base")["problems"][0], "^this master has no pillar files")
 
 
 logging.disable(logging.CRITICAL)

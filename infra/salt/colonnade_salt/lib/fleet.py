@@ -50,15 +50,18 @@ def read_hosts(file, is_wanted):
     return hosts
 
 
-def send_inventories(opts, glob, hosts=None):
+def send_inventories(opts, glob, hosts=None, cached=False):
     """Implement ``colonnade.inventory``. Raises ``misconfigured``, or ``ApiError`` if no one minion is the cause."""
     options = required_options(opts, "master", "api_url", "inventory_token_file")
+    if not isinstance(cached, bool):
+        raise misconfigured("cached must be True or False")
     if hosts is None:
         minions = accepted_minions(opts, glob)
-        grains = ask_minions(opts, minions, "grains.items")
+        grains = _cached_grains(opts, minions) if cached else ask_minions(opts, minions, "grains.items")
     else:
         minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
-    failed = {minion: "it does not answer" for minion in minions if minion not in grains}
+    why = "no cached grains" if cached else "no response: to send its cached grains, add cached=True"
+    failed = {minion: why for minion in minions if minion not in grains}
     for minion in counted("sent", grains, len(grains)):
         try:
             send_inventory(options, minion, facts_of(grains[minion], options))
@@ -67,6 +70,11 @@ def send_inventories(opts, glob, hosts=None):
                 raise
             failed[minion] = error.problem.get("detail", str(error))
     return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
+
+
+def _cached_grains(opts: dict, minions: list[str]) -> dict[str, dict]:
+    found = {minion: salt.utils.minions.get_minion_data(minion, opts)[1] for minion in minions}
+    return {minion: grains for minion, grains in found.items() if grains}
 
 
 def say(text):

@@ -91,7 +91,7 @@ def export(
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files, "share": share}
     writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure}
-    return _run(_move().export_estate, token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
+    return _report(_move().export_estate, token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
 
 
 def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillarenv=None):
@@ -105,16 +105,18 @@ def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillar
         salt-run colonnade.compare keep=motd
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
-    return _run(_move().compare_estate, pillarenv=pillarenv, **rendering)
+    return _report(_move().compare_estate, pillarenv=pillarenv, **rendering)
 
 
-def inventory(tgt="*", hosts=None):
+def inventory(tgt="*", hosts=None, cached=False):
     """
     Send the grains of the minions that match a glob to Colonnade as their inventories.
 
     hosts
         Send the grains of salt-ssh hosts instead, from a JSON file with the output of
         ``salt-ssh '*' grains.items --static --out=json``.
+    cached
+        Read grains from the master's cache instead of querying the minions.
 
     CLI Example:
 
@@ -123,13 +125,22 @@ def inventory(tgt="*", hosts=None):
         salt-run colonnade.inventory 'web-*'
         salt-run colonnade.inventory hosts=~/hosts.json
     """
-    return _run(send_inventories, tgt, hosts)
+    return _report(send_inventories, tgt, hosts, cached)
 
 
 def _move():
     if importlib.util.find_spec("colonnade_salt.lib.export") is None:
         raise CommandExecutionError("single files cannot export: install the whole colonnade_salt folder, or use pip")
     return importlib.import_module("colonnade_salt.lib.export.move")
+
+
+def _report(work, *args, **kwargs):
+    """Like ``_run``, but an error becomes a report, because salt-run prints a traceback for any exception."""
+    try:
+        return _run(work, *args, **kwargs)
+    except CommandExecutionError as error:
+        __context__["retcode"] = 1
+        return {"problems": [str(error)], "summary": "Stopped. Fix the cause, then run it again.", "retcode": 1}
 
 
 def _run(work, *args, **kwargs):

@@ -18,6 +18,7 @@ const PUBLIC_TEXT =
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
   /:\/\/[^/\s:]*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+const URL_WITH_TOKEN = /^https?:\/\/\S+\/(?=[A-Za-z]*\d)[A-Za-z0-9]{12}/u;
 const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*$/u;
 
 /**
@@ -30,6 +31,7 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   const words = keys.map(snakeCase);
   const last = words.at(-1) ?? '';
   if (PUBLIC_TEXT.test(text) || NEVER_SECRET.test(last)) return false;
+  if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
   if (words.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
   if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);

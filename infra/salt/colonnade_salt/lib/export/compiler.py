@@ -193,7 +193,7 @@ class Compiler(salt.pillar.Pillar):
         self._opened.update(changed(state, plain))
         texts = self.texts(plain)
         kept = {str(name): _loose_text(value) for name, value in plain.items() if name not in texts}
-        self._kept.update(kept.items())
+        self._kept.update((name, text, label_of((self.tagged(env), sls))) for name, text in kept.items())
         for name, text in {**texts, **kept}.items() if self._opened or self._listed_fields else ():
             for path, scalar in leaves(json.loads(text), (write_key(name),)):
                 keys = keys_of(path)

@@ -1,7 +1,6 @@
 """Warnings about what the export could not prove for new minions. Each gives its reason, and then the keys."""
 
 import itertools
-import json
 from collections.abc import Iterable, Iterator
 
 from ..outline import write_key, write_path
@@ -12,7 +11,7 @@ from .proof import ID, STRANGERS
 from .ranges import in_order
 from .rules import doubtful_spellings
 from .sharing import choices_of
-from .values import differing, is_mapping, text_of
+from .values import differing_texts, is_mapping, text_of
 
 
 def find_doubts(estate, layers, top_proof, plan, sent, whole_secrets):
@@ -59,7 +58,7 @@ def find_frozen(estate, plan):
     for label, (functions, names) in sorted(estate.calls.items()):
         text = f"{label} calls {', '.join(sorted(functions))}, and Colonnade keeps only today's answers"
         if names:
-            found[f"{text}; if they can change, use keep= for"] = _whole(names & exported)
+            found[f"{text}; if they can change, add keep="] = _whole(names & exported)
         else:
             found[f"{text}, so it will not notice changes to"] = ["the values that it provides"]
     return found
@@ -103,7 +102,8 @@ def _of_layer(layer, plan, sent, keys):
         yield from ((text, _whole([name])) for text, _ in _of_grains(layer.proof, name))
     for name in names_of(layer):
         proof, gaps = plan.proofs[layer.file, name], plan.gaps.get((layer.file, name), ())
-        yield _why_own(layer, proof, name, sent), keys.at(layer, name, gaps)
+        for gap in gaps:
+            yield _why_own(layer, proof, name, sent, gap), keys.at(layer, name, [gap])
         if unexplained := [grain for grain in proof["idle"] if grain not in idle]:
             text = f"{layer.label} reads {', '.join(unexplained)}, but no tried value changed the result, so check"
             yield text, keys.at(layer, name, _beyond(gaps, [()]))
@@ -127,14 +127,15 @@ def _collections(layer, plan, keys):
     return [f"{one.id} ({', '.join(given(one.pillars))})" for one in plan.of_file.get(layer.file, ())]
 
 
-def _why_own(layer, proof, name, sent):
+def _why_own(layer, proof, name, sent, gap):
     causes = proof["causes"].get(name, ())
     grains = [one for one in causes if one != ID]
     dimensions = [Dimension.of(one).label for one in proof["names"].get(name, {}).get("dimensions", ())]
     if not causes and dimensions:
         unknown = " or ".join(dict.fromkeys(dimensions))
         return f"with a new value of the grain {unknown}, a new minion needs its own value for"
-    sources = ["the id"] * (ID in causes or not grains)
+    is_by_id = any(tuple(path[: len(gap)]) == gap[: len(path)] for path in proof["by_id"].get(name, ()))
+    sources = ["the id"] * (is_by_id or not grains)
     sources += [f"the grain{'s' * (len(grains) > 1)} {', '.join(grains)}"] * bool(grains)
     unsent = [one for one in grains if one.partition(":")[0] not in sent]
     advice = f" (inventory_grains lacks {', '.join(unsent)})" if unsent else ""
@@ -153,10 +154,12 @@ def _of_grains(proof, name):
         for chosen, pairs in found["cells"]:
             lines.setdefault((*chosen[:at], *chosen[at + 1 :]), {})[chosen[at]] = pairs[0][1]
         if paths := {path for line in lines.values() for path in _unexplained(proof, dimension, line)}:
-            values = ", ".join(map(str, named_values(choices[dimension]))) or "absent"
+            named = sorted(named_values(choices[dimension]), key=lambda value: (isinstance(value, str), value))
+            values = ", ".join(map(str, named)) or "absent"
             yield f"if the grain {dimension.label} of a new minion is not one of {values}, check", paths
     for grain, pairs in proof["unseen"].get(name, {}).items():
-        yield f"if a new minion has the grain {grain}, check", {path for pair in pairs for path in _differing(*pair)}
+        paths = {path for pair in pairs for path in differing_texts(*pair)}
+        yield f"if a new minion has the grain {grain}, check", paths
 
 
 def _unexplained(proof: dict, dimension: Dimension, line: dict[str, str | None]) -> Iterator[tuple]:
@@ -167,16 +170,12 @@ def _unexplained(proof: dict, dimension: Dimension, line: dict[str, str | None])
     else:
         pairs = itertools.pairwise(one for one in line if not compared or one not in {*compared, ABSENT})
     for one, other in pairs:
-        yield from _differing(line[one], line[other])
+        yield from differing_texts(line[one], line[other])
 
 
 def _varying(proof: dict, name: str) -> set[tuple]:
     texts = {text for _, pairs in proof["names"].get(name, {}).get("cells", ()) for _, text in pairs}
-    return {path for pair in itertools.pairwise(texts) for path in _differing(*pair)}
-
-
-def _differing(one: str | None, other: str | None) -> list[tuple]:
-    return [] if one == other else [()] if None in (one, other) else list(differing(json.loads(one), json.loads(other)))
+    return {path for pair in itertools.pairwise(texts) for path in differing_texts(*pair)}
 
 
 def _may_swap(first, second):

@@ -39,6 +39,8 @@ class Estate:
     matched_globs: set = dataclasses.field(default_factory=set)
     # Pairs of a name and a value that stay in their files. Their secrets may have copies in other pillars.
     kept: set = dataclasses.field(default_factory=set)
+    # Each of those names -> the labels of the files that give it.
+    kept_in: dict = dataclasses.field(default_factory=dict)
     # The label of a file -> the functions that it calls, and the names that it gives.
     calls: dict = dataclasses.field(default_factory=dict)
     # Reason -> the minions that cannot be exported for it.
@@ -71,7 +73,9 @@ class Estate:
             self.decrypted.update(notes["decrypted"])
             self.in_secret_files.update(notes["in_secret_files"])
             self.matched_globs.update(notes["matched_globs"])
-            self.kept.update(map(tuple, notes["kept"]))
+            for name, text, label in notes["kept"]:
+                self.kept.add((name, text))
+                self.kept_in.setdefault(name, set()).add(label)
             for label, called, given in notes["calls"]:
                 functions, names = self.calls.setdefault(label, (set(), set()))
                 functions.update(called)

@@ -29,6 +29,8 @@ class KnownSecrets:
     def __init__(self) -> None:
         # The first characters -> each secret that starts with them -> whether a key that contains it is secret too.
         self._by_start: dict[str, dict[str, bool]] = {}
+        # Each encoded or literal form -> its secret.
+        self._of_form: dict[str, str] = {}
         # Every secret, however short or ordinary.
         self._all: set[str] = set()
 
@@ -53,9 +55,16 @@ class KnownSecrets:
         for form in {text, write_step(write_key(text)), *_encodings(text)}:
             forms = self._by_start.setdefault(form[:_SHORTEST], {})
             forms[form] = forms.get(form, False) or counts_in_keys
+            # The encoded form may be known by itself, as the password of a URL.
+            if form != text or form not in self._of_form:
+                self._of_form[form] = text
 
     def is_in_value(self, text: str) -> bool:
         return any(self._find(text))
+
+    def found_in(self, text: str) -> set[str]:
+        """The secrets that the text contains, in any encoding."""
+        return {secret for form, _ in self._find(text) for secret in (form, self._of_form[form])}
 
     def is_in_key(self, key: str) -> bool:
         return any(counts_in_keys for _, counts_in_keys in self._find(key))

@@ -13,9 +13,10 @@ from ..errors import ColonnadeError, misconfigured
 from ..fleet import counted, quantity, read_hosts, say
 from ..inventory import facts_of, sent_grains
 from ..options import given_options, read_options, read_secret, required_options
-from ..outline import to_outline, write_path
+from ..outline import write_path
 from ..pillar import environments
 from ..redis_client import import_redis
+from .comparison import compare, differing_names
 from .dimensions import survey_grains
 from .doubts import find_doubts, find_frozen
 from .earlier import Earlier
@@ -24,21 +25,26 @@ from .facts import grains_used
 from .layers import find_layers, task_of, top_task
 from .plan import Limits, Plan, names_of
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
-from .rules import grains_in
+from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy
 from .secret_fields import Pillar
-from .shared_secrets import share_secrets
+from .shared_secrets import find_copies, share_secrets
 from .sources import Sources
 from .stored import scope_of
 from .targets import keep_targets
 from .upgraded import find_outdated
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold_secrets
-from .wording import format_warnings
+from .wording import failed, format_warnings, listed, refusals_of, some_of
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
-MOST_NAMED = 10
+_NO_FILES = "this master has no pillar files in pillar_roots or git_pillar"
+_REFUSALS = {
+    401: "the token is wrong or has expired",
+    403: "the export needs a token with the role admin",
+    404: "check the option master, or register the master with colonnade master create",
+}
 
 
 @dataclasses.dataclass
@@ -80,22 +86,28 @@ def export_estate(opts, token_file, **arguments):
     token = read_secret({"token_file": str(token_file)}, "token")
     # A wrong option or token should fail now, not after minutes of rendering.
     bridge = _bridge(opts)
-    call_api(options, token, "GET", f"/masters/{options['master']}")
+    try:
+        call_api(options, token, "GET", f"/masters/{options['master']}")
+    except ApiError as error:
+        advice = f": {_REFUSALS[error.status]}" if error.status in _REFUSALS else ""
+        return failed("Nothing was imported.", [f"{error}{advice}"])
     sources = Sources(opts)
+    if not sources.environments:
+        return failed("Nothing was imported.", [_NO_FILES])
     estate = _render(opts, sources, choices)
     if not estate.errors and not any(estate.pillars.values()):
         advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
-        return _failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
+        return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
     layers, top_proof = ([], None) if estate.errors else _prove(opts, estate, choices, sent_grains(options))
-    if problems := _listed(estate.errors) or _find_unsteady(layers):
-        return _secrecy_of(estate, choices).known.masked(_failed("Nothing was imported.", problems))
+    if problems := listed(estate.errors) or _find_unsteady(layers):
+        return _secrecy_of(estate, choices).known.masked(failed("Nothing was imported.", problems))
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed)
     plan, records, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     # Omit the report, because collection ids repeat the name in a form that masking would miss.
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
-        problem = f"{_some(names)}: the name contains a secret: rename it, or leave it in its file with keep="
-        return secrecy.known.masked(_failed("Nothing was imported.", [problem]))
+        problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
+        return secrecy.known.masked(failed("Nothing was imported.", [problem]))
     if doubts is None:
         whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
         whole.update(name for layer in layers for name in names_of(layer) if secrecy.names_whole(name))
@@ -107,19 +119,18 @@ def export_estate(opts, token_file, **arguments):
     records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
     send = _importer(options, token, choices.replace_secrets, secrecy.known)
     if problems := find_outdated(plan, functools.partial(send, dry_run="true")):
-        return _failed("Nothing was imported.", problems)
+        return failed("Nothing was imported.", problems)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
     found = {**doubts, **find_frozen(estate, plan), **_risks(plan, pillars.values(), secrecy, options)}
+    found.update(find_copies(pillars.values(), secrecy.known))
     found.update(earlier.changes(plan, pillars.values()))
     found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
     warnings = format_warnings(found, is_brief=sys.stdout.isatty() and opts.get("output") in (None, "nested"))
-    warnings.extend(sources.warnings(estate.minions.values()))
-    report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
-    # The export's own description of a problem is more specific than pillar-api's.
-    by_line = {one["line"]: [secrecy.known.scrubbed(one["detail"])] for one in preview["problems"]}
-    by_line.update({line: pillar.problems for line, pillar in pillars.items() if pillar.problems})
-    problems = [f"{_describe(records[line - 1])}: {one}" for line, found in sorted(by_line.items()) for one in found]
+    warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
+    report = {**_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), "warnings": warnings}
+    own = {line: pillar.problems for line, pillar in pillars.items() if pillar.problems}
+    problems = refusals_of(records, preview["problems"], own, secrecy.known.scrubbed)
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     problems.extend(earlier.problems(plan))
@@ -128,7 +139,7 @@ def export_estate(opts, token_file, **arguments):
     unmatched = [glob for glob in choices.secret_files if glob not in estate.matched_globs]
     problems += [f"secret_files= matches no file that a minion gets: {glob}" for glob in unmatched]
     if problems:
-        report.update(_failed("Nothing was imported.", problems))
+        report.update(failed("Nothing was imported. Fix the problems that are listed above.", problems))
     elif not choices.apply:
         warnings.extend(_find_strangers(estate, bridge, choices.keep))
         report["summary"] = "This is a preview. To import, run it again with apply=True."
@@ -136,7 +147,7 @@ def export_estate(opts, token_file, **arguments):
         say("importing")
         send(records, confirm=preview["confirm"])
         earlier.finish(plan, pillars.values(), secrecy.known)
-        report.update(_compare(opts, estate, bridge, choices.keep))
+        report.update(_compare(opts, estate, bridge, choices.keep), records=_counts(preview, is_done=True))
         report["summary"] = f"Imported. {report['summary']}"
     return secrecy.known.masked(report)
 
@@ -144,9 +155,12 @@ def export_estate(opts, token_file, **arguments):
 def compare_estate(opts, **arguments):
     """Compare each minion's pillar from the files with its pillar from Colonnade. Raises ``ColonnadeError``."""
     choices, bridge = Choices(**arguments), _bridge(opts)
-    estate = _render(opts, Sources(opts), choices)
+    sources = Sources(opts)
+    if not sources.environments:
+        return failed("Nothing was compared.", [f"{_NO_FILES}: if you have switched, stop running colonnade.compare"])
+    estate = _render(opts, sources, choices)
     if estate.errors:
-        report = _failed("Nothing was compared.", _listed(estate.errors))
+        report = failed("Nothing was compared.", listed(estate.errors))
     else:
         report = _compare(opts, estate, bridge, choices.keep)
     return _secrecy_of(estate, choices).known.masked(report) if "problems" in report else report
@@ -192,7 +206,7 @@ def _prove(opts, estate, choices, sent):
 def _find_unsteady(layers):
     """Find values such as random numbers or the time, which changed when a proof rendered the first member again."""
     pairs = ((next(iter(one.members.values())), one.proof["values"]) for one in layers if one.members)
-    names = {name for first, again in pairs if again is not None for name, _ in _differing(first, again)}
+    names = {name for first, again in pairs if again is not None for name, _ in differing_names(first, again)}
     return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
 
 
@@ -243,7 +257,8 @@ def _records(estate, plan, options, earlier):
 
     master, with_inventories = options["master"], bool(_grains_of(plan))
     for one in plan.collections.values():
-        yield {"kind": "collection", "id": one.id, "name": one.name, "rule": one.rule}
+        rule = rule_to_store(one.rule, earlier.names.rules.get(one.id))
+        yield {"kind": "collection", "id": one.id, "name": one.name, "rule": rule}
         yield from pillars(one.pillars, tgt_type="collection", collection_id=one.id)
     for minion, own in plan.own.items():
         yield {"kind": "minion", "master": master, "id": minion, "collections": earlier.named(plan, minion)}
@@ -279,21 +294,28 @@ def _importer(options, token, replace_secrets, known):
     return send
 
 
-def _report(plan, preview):
+def _report(plan, preview, estate):
     def line(one):
         return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars)}"
 
-    counts = {kind: one for kind, one in preview["counts"].items() if any(one.values())}
+    kept = {name: f"stays in {some_of(files)}" for name, files in estate.kept_in.items()}
     return {
         "collections": {one.id: line(one) for one in plan.collections.values()},
-        "records": {kind: ", ".join(f"{n} {what}" for what, n in one.items()) for kind, one in counts.items()},
+        "records": _counts(preview, is_done=False),
+        **({"kept": kept} if kept else {}),
     }
+
+
+def _counts(preview, is_done):
+    words = {} if is_done else {"created": "to create", "updated": "to update"}
+    counts = {kind: one for kind, one in preview["counts"].items() if any(one.values())}
+    return {kind: ", ".join(f"{n} {words.get(what, what)}" for what, n in one.items()) for kind, one in counts.items()}
 
 
 def _report_secrets(pillars, shared):
     def line(one):
         paths = {write_path(keys_of(path)) for _, path in one.places}
-        return f"in {' '.join(one.scope)}, for {len(one.places)} places: {_some(paths)}"
+        return f"in {' '.join(one.scope)}, for {len(one.places)} places: {some_of(paths)}"
 
     reasons, lines = {}, {}
     for pillar in pillars:
@@ -301,7 +323,7 @@ def _report_secrets(pillars, shared):
     for one in shared:
         lines.setdefault(one.name, []).append(line(one))
     return {
-        "secrets": {name: _some(found) for name, found in reasons.items() if found},
+        "secrets": {name: some_of(found) for name, found in reasons.items() if found},
         "shared": {name: "; ".join(found) for name, found in lines.items()},
     }
 
@@ -348,47 +370,9 @@ def _find_strangers(estate, bridge, keep):
                 yield f"Colonnade returned no pillar for {minion}, so the comparison will fail: {error}: {error.detail}"
                 return
     if strangers := [name for name in names if not matches_any(name, keep)]:
-        yield f"only Colonnade has these pillars, so the comparison will fail: {_some(strangers)}"
+        yield f"only Colonnade has these pillars, so the comparison will fail: {some_of(strangers)}"
 
 
 def _compare(opts, estate, bridge, keep):
-    found = {}
-    for minion, wanted in counted("compared", estate.pillars.items(), len(estate.pillars)):
-        try:
-            pillar = bridge(estate.minions[minion])
-        except ColonnadeError as error:
-            summary = "The comparison stopped. Fix the cause, then run colonnade.compare."
-            return _failed(summary, [f"{minion}: {error}: {error.detail}"])
-        given = {name: text_of(to_outline(value)) for name, value in pillar.items() if not matches_any(name, keep)}
-        for name, how in _differing(wanted, given):
-            found.setdefault(f"{name} {how}", []).append(minion)
-    if found:
-        is_switched = any("colonnade" in entry for entry in opts.get("ext_pillar") or [])
-        advice = "Minions get Colonnade's values already" if is_switched else "Do not switch yet"
-        return _failed(f"Pillars differ. {advice}: run colonnade explain to trace them.", _listed(found))
-    who = "The minion gets" if len(estate.pillars) == 1 else f"All {len(estate.pillars)} minions get"
-    return {"summary": f"{who} the same pillar from Colonnade as from the files."}
-
-
-def _differing(wanted, given):
-    for name in {**wanted, **given}:
-        if wanted.get(name) != given.get(name):
-            yield name, "is missing" if name not in given else "differs" if name in wanted else "is only in Colonnade"
-
-
-def _describe(record):
-    fields = ("kind", "id", "collection_id", "minion_id", "name")
-    return " ".join(record[field] for field in fields if field in record)
-
-
-def _failed(summary, problems):
-    return {"problems": problems, "summary": summary, "retcode": 1}
-
-
-def _listed(minions_by_reason):
-    return [f"{_some(minions)}: {reason}" for reason, minions in minions_by_reason.items()]
-
-
-def _some(names):
-    more = len(names) - MOST_NAMED
-    return ", ".join(sorted(names)[:MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+    minions = counted("compared", estate.pillars, len(estate.pillars))
+    return compare(opts, given_options(opts), estate, bridge, keep, minions)

@@ -21,7 +21,7 @@ from .rules import grain_at, holds
 from .spy import Spy, Uses
 from .templates import find_templates, with_templates
 from .thresholds import edges_around, has_all_numbers, is_numeric, values_around
-from .values import host_of, text_of
+from .values import differing_texts, host_of, text_of
 
 STRANGERS = ("zq7.one.invalid", "xk-made-up-20b.second.example.invalid")
 # All combinations are rendered if there are at most this many.
@@ -87,7 +87,7 @@ class Prover:
         self._fields = {name: found for name, found in survey["fields"].items() if name not in (ID, *self._names)}
         self._read, self._choices, self._rendered = set(), {}, {}
         self._swaps, self._causes, self._unseen, self._ids = {}, {}, {}, None
-        self._lookups, self._only_known = set(), set()
+        self._lookups, self._only_known, self._by_id = set(), set(), {}
         # For each numeric dimension, the choices that only come from the file's numbers. The last is far above all.
         self._probes = {}
         # For each ordered dimension, the choices next to the file's numbers.
@@ -100,6 +100,7 @@ class Prover:
         - ``values``: what the task's minion gets, or None if the file fails.
         - ``names``: see ``_cells``.
         - ``causes``: by name, the grains that change it but that no rule can use.
+        - ``by_id``: by name, the paths that change with the id.
         - ``unseen``: by name and by a grain that no minion has, pairs of the values without and with that grain.
         - ``ids``: the other ids for which the file renders.
         - ``only_known``: the grains that no rule can use and for which a made-up value makes the file fail.
@@ -120,7 +121,7 @@ class Prover:
         samples = self._vary([{}, *(point for grid in grids.values() for point in grid)], dimensions)
         names = {name: self._cells(name, dimensions.get(name, []), grids.get(name, [{}]), samples) for name in samples}
         for name in (name for name in names if values.get(name) != self._at({}).get(name)):
-            self._causes.setdefault(name, set()).add(ID)
+            self._add_cause(name, ID, values, self._at({}))
         return {
             "values": values,
             "names": names,
@@ -131,6 +132,7 @@ class Prover:
             "untried": [] if is_complete else sorted({one.label for one in self._choices}),
             "has_all_pairs": self._has_all_pairs,
             "causes": {name: sorted(found) for name, found in self._causes.items()},
+            "by_id": {name: sorted(paths) for name, paths in self._by_id.items()},
             "unseen": self._unseen,
             "ids": self._ids,
             "only_known": sorted(self._only_known),
@@ -151,6 +153,7 @@ class Prover:
             "values": values,
             "names": {name: {"dimensions": [], "cells": [([], some)]} for name, some in pairs.items()},
             "causes": {},
+            "by_id": {},
             "unseen": {},
             "ids": list(donors),
             "reads_grains": bool(read),
@@ -235,7 +238,7 @@ class Prover:
                 uses = self._uses[tuple(field["path"])]
                 if field["is_list"]:
                     set_grain(grains, field["path"], [Spy(MADE_UP, uses), *as_list(value)])
-                elif isinstance(value, str) or value is None:
+                elif isinstance(value, str) or (value is None and not _has_only_integers(field)):
                     set_grain(grains, field["path"], Spy(value or MADE_UP, uses))
         return grains
 
@@ -329,13 +332,18 @@ class Prover:
             for cause, minion, other in variants:
                 pairs[minion, other.get(name)] = True
                 if cause and other.get(name) != values.get(name):
-                    self._causes.setdefault(name, set()).add(cause)
+                    self._add_cause(name, cause, values, other)
         for name in (name for name, some in dimensions.items() if not some):
             # These have too many combinations, so they keep only what all renderings have in common.
             for pairs in samples[name].values():
                 rendered = (values for values, _ in self._rendered.values() if values is not None)
                 pairs.update({(self._id, values.get(name)): True for values in rendered})
         return samples
+
+    def _add_cause(self, name: str, cause: str, values: dict, other: dict) -> None:
+        self._causes.setdefault(name, set()).add(cause)
+        if cause == ID:
+            self._by_id.setdefault(name, set()).update(differing_texts(values.get(name), other.get(name)))
 
     def _variants(self, point):
         """Yield the cause, the id and the values of each minion that would be in the same collections."""
@@ -433,6 +441,11 @@ class Prover:
 def fails_for_strangers(proof: dict) -> bool:
     """Whether the file needs an id or a grain like those of today's minions, so nobody knows what others would get."""
     return set(proof.get("ids") or ()).isdisjoint(STRANGERS) or bool(proof["only_known"])
+
+
+def _has_only_integers(field: dict) -> bool:
+    """A spy is a string, so it cannot stand in for such a grain."""
+    return {type(json.loads(text)) for text in field.get("values", ())} == {int}
 
 
 def _resembling(minion, number):

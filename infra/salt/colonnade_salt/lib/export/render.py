@@ -99,7 +99,7 @@ def _order(opts, choices):
 def run_proofs(estate, opts, tasks, survey, choices):
     """Return each task's proof, and record the secrets found in branches that no minion takes."""
     noun = "file" if all(task["file"] for task in tasks) else "top file"
-    proofs = _run_all({**_order(opts, choices), "survey": survey}, tasks, choices.workers, "proved", noun)
+    proofs = _run_all({**_order(opts, choices), "survey": survey}, tasks, choices.workers, "checked", noun)
     for task, proof in zip(tasks, proofs, strict=True):
         estate.note(task["minion"]["id"], proof)
     return proofs

@@ -14,6 +14,7 @@ MAX_DEPTH, MAX_CONDITIONS = 4, 64
 # This many ids fit into one rule, alongside the condition on the master.
 MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
 _COMPARISONS = {"ge": operator.ge, "lt": operator.lt, "gt": operator.gt, "le": operator.le}
+_EVERY_ID = {"field": "minion_id", "op": "glob", "pattern": "*"}
 _MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
 
 
@@ -55,6 +56,16 @@ def for_master(master, *rules):
     """Build a rule for the minions of this master that match all the given rules."""
     parts = joined("all", [{"field": "master", "op": "eq", "value": master}, *rules])
     return joined("all", {repr(part): part for part in parts.get("all", [parts])}.values())
+
+
+def rule_to_store(rule: dict | None, stored: dict | None) -> dict | None:
+    """Drop the condition that the target ``*`` leaves behind. An equivalent ``stored`` rule stays as it is."""
+    return stored if _simplified(stored) == _simplified(rule) else _simplified(rule)
+
+
+def _simplified(rule: dict | None) -> dict | None:
+    parts = [part for part in (rule or {}).get("all", ()) if part != _EVERY_ID]
+    return joined("all", parts) if parts else rule
 
 
 def one_of(field, values):

@@ -10,7 +10,8 @@ from .known_secrets import KnownSecrets
 from .secret_guess import looks_secret, readable
 from .values import field_id, keys_of, leaves, matches_any
 
-_ENCRYPTED, _NAMED = "is encrypted", "is named in secrets="
+CONTAINS_SECRET = "contains a secret"
+_ENCRYPTED, _NAMED = "was encrypted in its file", "is named in secrets="
 
 
 class Secrecy:
@@ -62,8 +63,8 @@ class Secrecy:
             return why
         if is_reference(scalar):
             # A reference doesn't contain the strings that it resolves to, so decide by its path.
-            return "contains a secret" if keys_of(path) in self._secret_paths else None
-        return "contains a secret" if self.known.is_in_value(readable(scalar)) else None
+            return CONTAINS_SECRET if keys_of(path) in self._secret_paths else None
+        return CONTAINS_SECRET if self.known.is_in_value(readable(scalar)) else None
 
     def is_plain(self, path: tuple) -> bool:
         """Whether ``plain=`` names the field, a mapping above it or its pillar."""

@@ -5,6 +5,7 @@ import shlex
 from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
 from .plan import MERGE_OPTIONS
+from .secrecy import CONTAINS_SECRET
 from .secret_guess import looks_secret, readable
 from .stored import scope_of
 from .values import all_keys, field_id, is_plain, keys_of, leaves, replaced
@@ -97,7 +98,10 @@ class Pillar:
                 if looks_secret(keys, readable(scalar)) or secrecy.known.is_in_value(readable(scalar)):
                     self.exempted.add(keys)
             elif why or (keys in sealed and field_id(path, scalar) not in stay_plain):
-                self.reasons.add(f"{write_path(keys)} {why or 'is a secret in the estate'}")
+                # A sealed value is a known secret, so it contains itself.
+                if not why or (why == CONTAINS_SECRET and keys in sealed):
+                    why = "is a secret in the estate"
+                self.reasons.add(f"{write_path(keys)} {why}")
                 self.fields[path] = scalar
 
     def _find_exposed(self):

@@ -42,6 +42,7 @@ _EMBEDDED = re.compile(
     r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)""",
     re.I,
 )
+_URL_WITH_TOKEN = re.compile(r"https?://\S+/(?=[A-Za-z]*[0-9])[A-Za-z0-9]{12}")
 _RANDOM = re.compile(r"(?=.*[0-9])((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*")
 
 
@@ -55,6 +56,8 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
     last = words[-1]
     if _PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(last):
         return False
+    if any("webhook" in word for word in words) and _URL_WITH_TOKEN.match(text):
+        return True
     if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in words):
         return True
     if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):

@@ -3,10 +3,12 @@
 import dataclasses
 import itertools
 import re
+from collections.abc import Iterable
 
-from ..outline import from_outline, read_key
-from .known_secrets import is_ordinary
-from .secret_guess import names_secret
+from ..outline import from_outline, read_key, write_path
+from .known_secrets import KnownSecrets, is_ordinary
+from .secret_fields import Pillar
+from .secret_guess import names_secret, readable
 from .values import keys_of, text_of
 
 PREFIX = "shared/"
@@ -54,6 +56,20 @@ def share_secrets(pillars, stored, collection):
         for pillar, path in one.places:
             pillar.references[path] = one.name
     return shared
+
+
+def find_copies(pillars: Iterable[Pillar], known: KnownSecrets) -> dict[str, set[str]]:
+    """Map a warning for each secret to the longer or encoded values that contain it. These cannot be shared."""
+    places, found = {}, {}
+    for pillar in pillars:
+        for path, scalar in pillar.fields.items():
+            visible = path[:1] if pillar.is_whole else keys_of(path)
+            places.setdefault(readable(scalar).strip(), set()).add(write_path(visible))
+    for text, copies in places.items():
+        for secret in sorted((known.found_in(text) - {text}) & places.keys()):
+            for original in sorted(places[secret] - copies):
+                found.setdefault(f"whenever you change {original}, also change its copies in", set()).update(copies)
+    return found
 
 
 def _shared(places, collection):

@@ -2,7 +2,7 @@
 
 import dataclasses
 import pathlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 import salt.loader
 
@@ -65,14 +65,19 @@ class Sources:
             self._trees[saltenv, pillarenv] = list(map(dataclasses.asdict, self._find_trees(saltenv, pillarenv)))
         return {**minion, "pillarenv": pillarenv, "trees": self._trees[saltenv, pillarenv]}
 
-    def warnings(self, minions: Iterable[dict]) -> Iterator[str]:
-        """Explain what happens to the other environments and external pillars after the switch."""
+    def warnings(self, minions: Iterable[dict], kept: Collection[str], skip: list[str]) -> Iterator[str]:
+        """Explain what happens to each source after the switch. ``kept`` has the names that stay in their files."""
         yield from self._of_environments({minion["pillarenv"] for minion in minions})
         names = [name for name, _ in self._entries]
         others = ", ".join(dict.fromkeys(name for name in names if name not in ("git", *_DECRYPTING)))
+        needs = [f"the pillars that keep= leaves behind ({', '.join(sorted(kept))})"] * bool(kept)
+        needs += [f"the minions that skip= leaves out ({', '.join(skip)})"] * bool(skip)
+        if needs:
+            yield f"after the switch, top.sls must still list the files for {' and for '.join(needs)}"
         # Colonnade must take the place of the files among the sources, or another value wins after the move.
         if "git" in names:
-            yield "git_pillar is exported: in ext_pillar, put colonnade right after git, and then remove git"
+            then = "keep git for those files" if needs else "then remove git"
+            yield f"git_pillar is exported: in ext_pillar, put colonnade right after git, and {then}"
         elif others:
             position = "after" if self._opts.get("ext_pillar_first") else "before"
             yield f"in ext_pillar, put colonnade {position}: {others}"
@@ -83,7 +88,8 @@ class Sources:
         if self._opts.get("ext_pillar_first") and self._in_roots and (read := others or "git" * ("git" in names)):
             yield f"the export keeps today's value of whatever the files read from: {read}"
         if decrypting := ", ".join(name for name in _DECRYPTING if name in names):
-            yield f"exported values are decrypted and sealed, so after the switch only other sources need: {decrypting}"
+            who = "the remaining files still need" if needs else "only other sources need"
+            yield f"exported values are decrypted and sealed; after the switch, {who}: {decrypting}"
 
     def _of_environments(self, used: set[str | None]) -> Iterator[str]:
         if not self.has_several_environments:
@@ -92,10 +98,9 @@ class Sources:
             text = "as in Salt, minions without a pillarenv get the merged values of the environments"
             yield f"{text}: {', '.join(self.environments)}"
         elif unused := [env for env in self.environments if env not in used]:
-            yield (
-                "these environments are not exported, and after the switch Colonnade's values override theirs, "
-                f"even with pillarenv=: {', '.join(unused)}"
-            )
+            which = f"environments {', '.join(unused)} are" if unused[1:] else f"environment {unused[0]} is"
+            how = "their pillarenv" if unused[1:] else f"pillarenv={unused[0]}"
+            yield f"the {which} not exported; after the switch, Colonnade's values win even with {how}"
         if len(used) > 1:
             text = "no rule can test a pillarenv, so check the collections of each new minion; today's minions use"
             yield f"{text}: {', '.join(sorted(env or 'none' for env in used))}"

@@ -44,6 +44,12 @@ def read_stored(options, token, collections, minions):
     }
 
 
+def names_with_readable_keys(options: dict, token: str) -> set[str]:
+    """The names that the estate has, and never as a whole secret. Raises ``ApiError``."""
+    found = [(pillar["name"], stored_of(pillar).is_whole_secret) for pillar in _search(options, token, {})]
+    return {name for name, _ in found} - {name for name, is_whole in found if is_whole}
+
+
 def stored_of(pillar):
     """Convert a pillar from pillar-api's answer."""
     stored = Stored(has_outline="outline" in pillar, pid=pillar.get("pid"))

@@ -121,6 +121,11 @@ def differing(one: object, other: object, path: tuple = ()) -> Iterator[tuple]:
         yield path
 
 
+def differing_texts(one: str | None, other: str | None) -> list[tuple]:
+    """Like ``differing``, for JSON texts. None is a missing value."""
+    return [] if one == other else [()] if None in (one, other) else list(differing(json.loads(one), json.loads(other)))
+
+
 def keys_to_order(given, wanted):
     """Find the fewest placeholder keys that, if merged first, put ``given`` in the order of ``wanted``."""
     if not (is_mapping(given) and is_mapping(wanted)) or given.keys() != wanted.keys():

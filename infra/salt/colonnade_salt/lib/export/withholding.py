@@ -6,6 +6,7 @@ from .earlier import Earlier
 from .layers import Layer
 from .plan import Plan
 from .proof import fails_for_strangers
+from .rules import rule_to_store
 from .secret_fields import Pillar
 
 
@@ -43,7 +44,7 @@ def _has_already(collection: str, rule: dict, names: set[str], plan: Plan, earli
     stored = (earlier.pillars.get((("collection", collection), name)) for name in names)
     return (
         earlier.names.must_keep(collection)
-        and earlier.names.rules[collection] == rule
+        and earlier.names.rules[collection] == rule_to_store(rule, earlier.names.rules[collection])
         and variants <= plan.collections.keys()
         and all(one and (one.secret or one.is_whole_secret) for one in stored)
     )

@@ -1,9 +1,9 @@
-"""Formats the export's warnings: in full for programs and files, and shortened for a terminal."""
+"""Formats the export's problems and warnings. Warnings are shortened only for a terminal."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 
-_LONGEST_LIST = 120
+_LONGEST_LIST, _MOST_NAMED = 120, 10
 _KEYS_OF_FILE = re.compile(r" \(.*\)$", re.S)
 _HINT = "some lists are shortened: to see every key, run the preview with --out=json or redirect it to a file"
 
@@ -11,9 +11,48 @@ _HINT = "some lists are shortened: to see every key, run the preview with --out=
 def format_warnings(found: dict[str, Iterable[str]], is_brief: bool) -> list[str]:
     """Return a line for each reason that has subjects. Mask secrets first, because shortening can split one."""
     found = {reason: sorted(subjects) for reason, subjects in found.items() if subjects}
-    full = [f"{reason}: {', '.join(subjects)}" for reason, subjects in found.items()]
-    brief = [f"{reason}: {_shortened(subjects)}" for reason, subjects in found.items()]
+    full = [_line(reason, subjects, ", ".join) for reason, subjects in found.items()]
+    brief = [_line(reason, subjects, _shortened) for reason, subjects in found.items()]
     return [*brief, _HINT] if is_brief and brief != full else full
+
+
+def refusals_of(records: list[dict], refused: list[dict], own: dict[int, list[str]], scrubbed: Callable) -> list[str]:
+    """Describe the refused records. The export's ``own`` problems, by line, are more specific than pillar-api's."""
+    by_line, with_secrets = dict(own), set()
+    for one in (one for one in refused if one["line"] not in own):
+        if one["code"] == "secret_immutable" and "replace_secrets" in one["detail"]:
+            with_secrets.add(records[one["line"] - 1]["name"])
+        else:
+            by_line[one["line"]] = [scrubbed(one["detail"])]
+    problems = [f"{_describe(records[line - 1])}: {one}" for line, found in sorted(by_line.items()) for one in found]
+    if with_secrets:
+        advice = "to overwrite them, add replace_secrets=True"
+        problems.append(f"secrets already exist in {some_of(with_secrets)}: {advice}")
+    return problems
+
+
+def failed(summary: str, problems: list[str]) -> dict:
+    """Return a report that makes salt-run exit with 1."""
+    return {"problems": problems, "summary": summary, "retcode": 1}
+
+
+def listed(minions_by_reason: dict[str, list[str]]) -> list[str]:
+    return [f"{some_of(minions)}: {reason}" for reason, minions in minions_by_reason.items()]
+
+
+def some_of(names: Collection[str]) -> str:
+    more = len(names) - _MOST_NAMED
+    return ", ".join(sorted(names)[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+
+
+def _describe(record: dict) -> str:
+    fields = ("kind", "id", "collection_id", "minion_id", "name")
+    return " ".join(record[field] for field in fields if field in record)
+
+
+def _line(reason: str, subjects: list[str], join: Callable) -> str:
+    """A reason that ends in an argument, such as ``keep=``, is followed by a value that can be copied."""
+    return reason + ",".join(subjects) if reason.endswith("=") else f"{reason}: {join(subjects)}"
 
 
 def _shortened(subjects: list[str]) -> str:
