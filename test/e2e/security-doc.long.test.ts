@@ -26,7 +26,7 @@ const testFiles = await Array.fromAsync(
 
 test('every stolen part lists the tests that check what it reaches', () => {
   const rows = rowsBelow('Impact of a compromise').filter(
-    ([, reaches = '']) => !/^(?:-+|reaches)$/u.test(reaches),
+    ([, reaches = '']) => !/^(?:-+|what the attacker gets)$/u.test(reaches),
   );
   assert.ok(rows.length > 30, String(rows.length));
   for (const [what, ...cells] of rows) {
