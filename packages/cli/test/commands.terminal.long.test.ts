@@ -2,6 +2,6 @@
 // own, the imported test files use a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
-import './commands-history.test.ts';
+import './commands-history.long.test.ts';
 import './commands-pillar.test.ts';
 import './commands-tasks.test.ts';
