@@ -50,7 +50,7 @@ test('a time resolves to one clock for all scopes, whichever of them changed fir
     store.asked.slice(0, 2).map(({ limit }) => limit),
     [20_000, 19_996],
   );
-  await assert.rejects(told(1), { code: 'conflict', message: /since clock 2, 1970-01-01T00:00:02/u });
+  await assert.rejects(told(1), { code: 'conflict', message: /only to clock 2, 1970-01-01T00:00:02/u });
 });
 
 test('after trimming, the oldest available clock is the first one with a complete history', async () => {
@@ -59,7 +59,7 @@ test('after trimming, the oldest available clock is the first one with a complet
     ...marksOf('b', { op: 'create', tick: 3 }),
   ];
   const store = storeOf({ base, also: marksOf('c', { op: 'update', tick: 7, pillarenv: 'also' }) });
-  const gone = { code: 'conflict', message: /since clock 4,/u };
+  const gone = { code: 'conflict', message: /only to clock 4,/u };
   await assert.rejects(openPast(store, 3, ['base']), gone);
   await assert.rejects(openPast(store, '1970-01-01T00:00:03.999Z', ['base']), gone);
   const past = await openPast(store, 4, ['base']);
@@ -67,7 +67,7 @@ test('after trimming, the oldest available clock is the first one with a complet
     ['a', 4],
     ['b', 3],
   ]);
-  await assert.rejects(past.scope('also'), { code: 'conflict', message: /since clock 7,/u });
+  await assert.rejects(past.scope('also'), { code: 'conflict', message: /only to clock 7,/u });
 });
 
 test('fails if there are too many versions, or if the estate is restored between reads', async () => {
