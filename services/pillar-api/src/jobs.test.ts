@@ -33,7 +33,13 @@ test('listeners are notified of a write that arrives during a poll, without wait
   });
   const heard: number[] = [];
   await changes.listen(({ clock }) => heard.push(clock.tick));
-  const parts = { config: { changesPollMs: 3_600_000 }, changes, retention: {}, events: {} };
+  const parts = {
+    config: { changesPollMs: 3_600_000 },
+    changes,
+    retention: {},
+    events: {},
+    subscriptions: {},
+  };
   await using job = startJob(pillarApiJobs(parts as unknown as JobParts).streamChanges);
   await job.idle();
   const write = () => {
