@@ -74,6 +74,7 @@ describe('the relay', () => {
       store,
       events,
       retention: {},
+      subscriptions: {},
       relay: createRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
     };
     const started = scope.use(startJob(pillarApiJobs(parts as unknown as JobParts).relayOutbox));
