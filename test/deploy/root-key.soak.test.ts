@@ -36,6 +36,8 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   const keyNow = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
   const assertReveals = async () =>
     assert.match(await site.untilRuns('colonnade pillar reveal password --root'), /first/u);
+  const untilSays = (command: string, line: RegExp) =>
+    waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), PATIENTLY);
 
   before(async () => {
     site = await startSite();
@@ -51,6 +53,14 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     await protectWithTpm(site, a);
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted/u);
+  });
+
+  test('doctor warns about a key that 0.3.0 bound to PCR 7, until apply binds it again', async () => {
+    await a.sh(`set -e; cd /etc/colonnade/credentials; file=$(ls); key=$(systemd-creds decrypt $file -)
+printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $file`);
+    await untilSays('colonnade doctor', /^WARN +root key on .* bound to PCR 7, .*--recovery-key/mu);
+    await operator.run(APPLY);
+    await untilSays('colonnade doctor', /^ok +root key on .* the TPM can decrypt it/mu);
   });
 
   test('after the TPM is lost, apply restarts nothing until it has the recovery key', async () => {
@@ -133,8 +143,6 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
   });
 
   test('health and doctor name a broken protector, and doctor quotes the log once crypto-kms is down', async () => {
-    const untilSays = (command: string, line: RegExp) =>
-      waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), PATIENTLY);
     await untilSays('colonnade doctor', /^ok +root key on .* unwrap last worked/mu);
     await b.sh('cd /etc/colonnade/crypto-kms; mv pass ../pass');
     await untilSays('colonnade health', /crypto-kms on .* root key.*crypto-kms\/pass/u);

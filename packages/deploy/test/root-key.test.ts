@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { parse, parseAllDocuments, stringify } from 'yaml';
-import { makeRecoveryKey, shIn, skipWithoutPrograms } from '../../../test/support/protectors.ts';
+import { makeRecoveryKey, RECIPES, shIn, skipWithoutPrograms } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { writeManifest } from '../src/backup/manifest.ts';
 import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
@@ -23,6 +23,7 @@ import {
   writeFiles,
 } from '../src/index.ts';
 import { checkRetirement, checkStaysRetired } from '../src/retirement.ts';
+import { judgeTpmBinding } from '../src/root-key/examine.ts';
 import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
 import { callApi } from '../src/servers/http.ts';
@@ -230,6 +231,27 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     );
     protect(open(withTpm({})));
     assert.throws(() => protect(open(withTpm({ pcrs: [7] }))), /root_key\.pcrs, .* has changed/u);
+  });
+
+  test('doctor warns about a key that is bound to a PCR that colonnade.yaml does not list', () => {
+    const boundTo = (pcr: number) => {
+      const header = Buffer.alloc(56);
+      header.writeUInt32LE(12, 24);
+      header.writeUInt32LE(1 << pcr, 48);
+      return header.toString('base64');
+    };
+    const { warning, detail } = judgeTpmBinding([boundTo(22), boundTo(7)]);
+    assert.equal(warning, true);
+    assert.match(detail, /bound to PCR 7, .*--recovery-key/u);
+    assert.equal(judgeTpmBinding([boundTo(22)]).warning, undefined);
+    assert.equal(judgeTpmBinding([boundTo(7)], ['7']).warning, undefined);
+  });
+
+  test('tpm.conf finds the credential without %d, which systemd 250 lacks', async (t) => {
+    const { sh } = await prepare(t);
+    const dropIn = readFileSync(path.join(RECIPES, 'tpm.conf'), 'utf8');
+    const command = /KMS_ROOT_KEY_COMMAND=(.*)"/u.exec(dropIn)?.[1];
+    assert.equal(await sh(`echo key >root-key; CREDENTIALS_DIRECTORY=.; ${command}`), 'key');
   });
 
   test('a restore writes a plain key only once the operator has removed root_key and agreed', async (t) => {

@@ -4,11 +4,14 @@ import { explainRootKeyCheck, type Vitals } from '@colonnade/contracts';
 import { TPM_DIR } from '../config/root-key.ts';
 import { runOn } from '../hosts/shell.ts';
 import { hostsOf, type Installation, reachable } from '../installation.ts';
-import { type Finding, runCheck } from '../look.ts';
+import type { Finding } from '../look.ts';
 import { withNats } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 
 const VITALS_WAIT_MS = 3000;
+const REBIND = '"colonnade deploy apply --recovery-key FILE"';
+/** tpm.sh binds a key to this PCR by default, because nothing changes it. */
+const UNUSED_PCR = '22';
 
 /** Never runs `unwrap` itself, because only crypto-kms knows whether another attempt could lock an HSM. */
 export async function examineProtector(site: Installation): Promise<Finding[]> {
@@ -16,9 +19,7 @@ export async function examineProtector(site: Installation): Promise<Finding[]> {
   if (root_key === undefined) return [];
   if (root_key.tpm) {
     const hosts = reachable(site, hostsOf(site, 'crypto-kms'));
-    return await Promise.all(
-      hosts.map((host) => runCheck(`root key on ${host}`, () => checkTpm(site, host))),
-    );
+    return await Promise.all(hosts.map((host) => examineTpm(site, host)));
   }
   try {
     const vitals = await withNats(site, 'operator', (nats) => collectVitals(nats, VITALS_WAIT_MS));
@@ -28,15 +29,40 @@ export async function examineProtector(site: Installation): Promise<Finding[]> {
   }
 }
 
-/** crypto-kms cannot make this check, because systemd decrypts the key before the service starts. */
-async function checkTpm(site: Installation, host: string): Promise<string> {
-  const script = `for file in ${TPM_DIR}/root-key-*; do systemd-creds decrypt "$file" - >/dev/null; done`;
-  await runOn(site, host, script).catch((thrown) => {
-    throw new Error(
-      `the TPM cannot decrypt it, so crypto-kms could not start: run "colonnade deploy apply --recovery-key FILE" (${messageOf(thrown)})`,
-    );
-  });
-  return 'the TPM can decrypt it';
+async function examineTpm(site: Installation, host: string): Promise<Finding> {
+  const check = `root key on ${host}`;
+  const script = `for file in ${TPM_DIR}/root-key-*; do
+  systemd-creds decrypt "$file" - >/dev/null; tr -d '\\n' <"$file"; echo
+done`;
+  try {
+    const credentials = (await runOn(site, host, script)).split('\n');
+    return { check, ...judgeTpmBinding(credentials, site.description.root_key?.pcrs) };
+  } catch (thrown) {
+    const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND} (${messageOf(thrown)})`;
+    return { check, ok: false, detail };
+  }
+}
+
+/**
+ * Warns about a key that is bound to a PCR that colonnade.yaml doesn't list. Release 0.3.0 always used PCR 7.
+ * @param credentials files from `systemd-creds encrypt`, which are in base64
+ */
+export function judgeTpmBinding(
+  credentials: readonly string[],
+  listed: readonly string[] = [],
+): Omit<Finding, 'check'> {
+  const unlisted = new Set(credentials.flatMap(pcrsOf)).difference(new Set([...listed, UNUSED_PCR]));
+  if (unlisted.size === 0) return { ok: true, detail: 'the TPM can decrypt it' };
+  const pcrs = [...unlisted].join(', ');
+  const detail = `it is bound to PCR ${pcrs}, so a routine update can lock it: run ${REBIND}. To keep the binding, first add it to root_key.pcrs`;
+  return { ok: true, warning: true, detail };
+}
+
+/** The PCR mask follows a 32-byte header and an IV, whose size is at offset 24 and is padded to a multiple of 8. */
+function pcrsOf(credential: string): string[] {
+  const bytes = Buffer.from(credential, 'base64');
+  const mask = bytes.readUInt32LE(32 + 8 * Math.ceil(bytes.readUInt32LE(24) / 8));
+  return Array.from({ length: 24 }, (_, pcr) => (mask & (1 << pcr) ? [String(pcr)] : [])).flat();
 }
 
 function judgeChecks(vitals: readonly Vitals[]): Finding[] {
