@@ -37,7 +37,7 @@ export function createRelyingParty(
         known = { issuer: await discover(people, secret), untilMs: performance.now() + DISCOVERY_KEPT_MS };
       return await request(known.issuer);
     } catch (thrown) {
-      const error = explain(thrown);
+      const error = explain(thrown, methodOf(known?.issuer.serverMetadata(), secret));
       logFailure(error.message);
       throw error;
     }
@@ -117,10 +117,19 @@ async function discover({ issuer, client_id }: PeopleSettings, secret: string | 
  * Sends the client secret in the body if the issuer supports that, because issuers disagree on how to escape it in a
  * header.
  */
+function methodOf(
+  server: Pick<client.ServerMetadata, 'token_endpoint_auth_methods_supported'> | undefined,
+  secret: string | undefined,
+): string {
+  if (secret === undefined) return 'no secret';
+  const takesPost = server?.token_endpoint_auth_methods_supported?.includes('client_secret_post');
+  return takesPost ? 'client_secret_post' : 'client_secret_basic';
+}
+
 function authenticationOf(secret: string | undefined): client.ClientAuth {
   if (secret === undefined) return client.None();
   return (server, ...request) => {
-    const takesPost = server.token_endpoint_auth_methods_supported?.includes('client_secret_post');
+    const takesPost = methodOf(server, secret) === 'client_secret_post';
     return (takesPost ? client.ClientSecretPost : client.ClientSecretBasic)(secret)(server, ...request);
   };
 }
@@ -159,11 +168,11 @@ function explanationOf(thrown: unknown): string {
   return typeof text === 'string' && text !== '' ? `. The issuer says: ${quoteIssuer(text)}` : '';
 }
 
-function explainRefusal(thrown: unknown, code: string): ColonnadeError {
+function explainRefusal(thrown: unknown, code: string, method: string): ColonnadeError {
   const said = explanationOf(thrown);
   const blamesClient = code.endsWith('_client');
   if (blamesClient && !(thrown instanceof client.AuthorizationResponseError)) {
-    const how = 'check client_id, OIDC_CLIENT_SECRET_FILE, and that the client may use this flow';
+    const how = `check client_id, OIDC_CLIENT_SECRET_FILE, and that the client may use this flow and authenticate with ${method}`;
     return new ColonnadeError('misconfigured', `the issuer refused pillar-api (${code}): ${how}${said}`);
   }
   // Entra ID reports an unknown scope as invalid_client.
@@ -179,10 +188,10 @@ const MISMATCH_CODES = [
   'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
 ];
 
-function explain(cause: unknown): ColonnadeError {
+function explain(cause: unknown, method: string): ColonnadeError {
   if (cause instanceof ColonnadeError) return cause;
   const code = errorCodeOf(cause);
-  if (code !== undefined) return explainRefusal(cause, code);
+  if (code !== undefined) return explainRefusal(cause, code, method);
   if (cause instanceof client.ClientError && MISMATCH_CODES.includes(cause.code ?? '')) {
     const why = cause.cause instanceof Error ? cause.cause.message : cause.message;
     return new ColonnadeError('unauthorized', `the issuer's response is invalid: ${why}`);
