@@ -47,3 +47,19 @@ tests:
       - expr: count by (severity) (ALERTS{alertname="StreamFills",alertstate="firing"})
         eval_time: 18m
         exp_samples: [{ labels: '{severity="critical"}', value: 1 }]
+  - name: the protector, the issuer, a bridge key and a missing process alert, but a restarting merger does not
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_health_problem{check="root_key",about="a"}', values: 2+0x5 }
+      - { series: 'colonnade_health_problem{check="issuer",about="https://id.example"}', values: 2+0x5 }
+      - { series: 'colonnade_health_problem{check="bridge_key",about="east"}', values: 1+0x5 }
+      - { series: 'colonnade_health_problem{check="host",about="a"}', values: 1+0x5 }
+      - { series: 'colonnade_health_problem{check="salt_box",about="channel"}', values: _ _ 2 2 stale }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",about!=""})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="RootKeyIsAtRisk"}', value: 1 }
+          - { labels: '{alertname="IssuerIsUnusable"}', value: 1 }
+          - { labels: '{alertname="BridgeKeyIsOutdated"}', value: 1 }
+          - { labels: '{alertname="HostLacksServices"}', value: 1 }

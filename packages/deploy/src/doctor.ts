@@ -159,7 +159,11 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];
 }
 
-function checkRedisUsers(site: Installation, masters: readonly Master[], users: readonly string[]): string {
+export function checkRedisUsers(
+  site: Pick<Installation, 'description'>,
+  masters: readonly Master[],
+  users: readonly string[],
+): string {
   const missing = masters.map(({ id }) => id).filter((id) => !users.includes(`master-${id}`));
   if (missing.length === 0) return 'every master has one';
   const fix = site.description.kubernetes

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { checkRedisUsers } from '../src/doctor.ts';
 import { judgeSwap } from '../src/hosts/checks.ts';
+import type { Installation } from '../src/installation.ts';
 import { withDuration } from '../src/look.ts';
 import { judgeSealing } from '../src/plain-masters.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
@@ -15,6 +17,14 @@ test('reports a late answer as slow, and a timeout as possibly slow', () => {
   });
   assert.deepEqual([after(true, 100).detail, after(false, 100).detail], ['said', 'said']);
   assert.match(after(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);
+});
+
+test('advises only "deploy master" for a master without a Redis user', () => {
+  const site = { description: {} } as Installation;
+  const masters = ['east', 'west'].map((id) => ({ id, token_ids: [] }));
+  assert.throws(() => checkRedisUsers(site, masters, ['master-east']), {
+    message: 'no Redis user for west: run "colonnade deploy master ID"',
+  });
 });
 
 test('warns about swap, unless it is in memory', () => {

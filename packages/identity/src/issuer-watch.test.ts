@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { zSignInBlock } from '@colonnade/contracts';
 import { findIssuerFault, issuersOf } from './issuer-watch.ts';
 
@@ -40,4 +42,21 @@ test('says what is wrong with an issuer', async () => {
   }
   pages = { [DISCOVERY]: document, '/keys': { keys: [{ kty: 'RSA' }] } };
   assert.equal(await findIssuerFault(issuer), undefined);
+});
+
+test('reaches an issuer through HTTPS_PROXY if NODE_USE_ENV_PROXY is set', async () => {
+  const tunnels: unknown[] = [];
+  await using proxy = createServer().listen(0, '127.0.0.1');
+  proxy.on('connect', ({ url }, socket) => {
+    tunnels.push(url);
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+  });
+  await once(proxy, 'listening');
+  const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const script = `import { fetchBounded } from '${import.meta.resolve('./issuer-fetch.ts')}';
+await fetchBounded('https://${address}').catch(() => process.exit());`;
+  await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], {
+    env: { HTTPS_PROXY: `http://${address}`, NODE_USE_ENV_PROXY: '1' },
+  });
+  assert.equal(tunnels[0], address);
 });

@@ -143,6 +143,12 @@ sh ${RECIPES}/pkcs11.sh unwrap colonnade 01 | base64`;
     await sh(`printf %s ${KEY} | ${transit(asOperator, 'wrap')} >wrapped`);
     await start(`${transit(asPod, 'unwrap')} <wrapped`);
     await assert.rejects(sh(`echo x | ${transit(asPod, 'wrap')}`), /answered 403/u);
+    // After a rotation of the transit key, only a newly wrapped root key outlives the old version.
+    await bao.call('transit/keys/pillars/rotate', {});
+    await sh(`mv wrapped earlier; printf %s ${KEY} | ${transit(asOperator, 'wrap')} >wrapped`);
+    await bao.call('transit/keys/pillars/config', { min_decryption_version: 2 });
+    await assert.rejects(sh(`${transit(asOperator, 'unwrap')} <earlier`), /answered 400/u);
+    assert.equal(await sh(`${transit(asOperator, 'unwrap')} <wrapped`), KEY);
     await bao[Symbol.asyncDispose]();
     await assert.rejects(start(`${transit(asOperator, 'unwrap')} <wrapped`), /did not answer/u);
     await assertRecoversWithoutPlainCopy();
