@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
-import { describeAction } from '../../packages/console/app/screens/activity/actions.ts';
-import { verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
+import { maskSealed, verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
@@ -94,8 +94,8 @@ function tell(request: string, more: Partial<Parameters<typeof describeAction>[0
     uri: route,
     status: 200,
   } as const;
-  const { deed, object, summary } = describeAction({ ...record, ...more });
-  return [deed, object, summary].filter(Boolean).join(' ');
+  const { deed, object, where, rest } = describeAction({ ...record, ...more });
+  return [deed, object].filter(Boolean).join(' ') + where + rest;
 }
 
 test('an audit record is described in plain words', () => {
@@ -123,7 +123,7 @@ test('a write that did not simply happen is not described as a change', () => {
   const outcome = (result: string) => ({ outcome: { result, proposal: 'N', author: 'ann' } });
   const put = 'PUT /pillars/:pid/outline';
   assert.equal(tell(put, { status: 202, ...outcome('proposed') }), 'proposed to change N');
-  assert.equal(tell(put, { kind: 'failed', ...outcome('held') }), 'tried to change N');
+  assert.equal(tell(put, { kind: 'failed', ...outcome('held') }), 'tried to change N, which needs approval');
   assert.equal(tell(put, outcome('applied')), "applied ann's proposal to change N");
   assert.equal(tell('POST /proposals/:id/apply', outcome('applied')), "applied ann's proposal N");
 });
@@ -154,4 +154,8 @@ test('a move or a rename names both ends, whether the entry comes from the audit
     assert.equal(say(entry, moved, renamed), 'moved banner from db to web-9');
   assert.equal(say(ofPillar, moved, first), 'moved motd from db to web-9 as banner');
   assert.equal(say({ ...ofPillar, place: 'db' }), 'changed banner in db');
+});
+
+test('the feed shows a secret field as dots', () => {
+  assert.equal(maskSealed('{"key": !sealed d0dbfd556466}'), '{"key": ••••••••}');
 });

@@ -149,7 +149,7 @@ test('invalid merge options are refused on every write path', async () => {
 
 test('pillars and secrets of an environment reach only the minions that are in it', async () => {
   await colonnade('pillar create stage --env dev --value testing');
-  await assert.rejects(colonnade('pillar get stage --root'), /no pillar of this name/u);
+  await assert.rejects(colonnade('pillar get stage --root'), /base has no pillar "stage"/u);
   await write.pillar(ROOT, 'stage', 'live');
   const { pid } = await write.pillar({ ...ROOT, env: 'dev' }, 'dev_key', 'k', true);
   assert.deepEqual([await received('stage'), await received('dev_key')], ['"live"', 'null']);

@@ -226,7 +226,10 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const history = await run('author', 'history ntp --root');
     assert.match(
       history,
-      new RegExp(`author .*New time servers \\(proposal ${id}, approved by deputy\\)`, 'u'),
+      new RegExp(
+        `author .*New time servers \\(proposal ${id}, approved by deputy, applied by deputy\\)`,
+        'u',
+      ),
     );
     assert.equal((await planOf(id)).status, 409);
 

@@ -27,6 +27,16 @@ export {
 export { findNewest } from './newest-first.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
 export { appendStretch, type KnownStretches, noteStretches, type Stretch, statedTime } from './stretches.ts';
+export {
+  excludesRoutine,
+  isFinished,
+  isRoutine,
+  notesOf,
+  outcomeOf,
+  pillarenvOf,
+  revealedBy,
+  summarise,
+} from './summarise.ts';
 export type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
 export { verifyLog } from './verify.ts';
 export type { SequenceRange, Skipped } from './vouched.ts';

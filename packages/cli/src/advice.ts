@@ -9,6 +9,8 @@ export type ErrorContext = {
   id?: string | undefined;
   /** True if pillar-api returned the error, and false if the CLI raised it. */
   isFromApi: boolean;
+  /** Whether the command takes `--propose`. */
+  canPropose?: boolean;
   hasCommand(words: string): boolean;
 };
 
@@ -33,6 +35,7 @@ const SEE_LOG = 'for details, search the service’s log for the request ID';
 const SEE_STATUS = 'check the services with "colonnade status", then try again';
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
+const PROPOSE = 'propose the change instead, with --propose and --reason';
 const REPEAT = 'run the same command again in a moment';
 
 const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
@@ -51,7 +54,7 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     // Don't suggest another role, because being an approver does not depend on roles.
     if (command.startsWith('proposal ')) return undefined;
     if (!isFromApi || isOfSignIn(error)) return undefined;
-    if (error.field === 'emergency') return 'propose the change instead, with --propose and --reason';
+    if (error.field === 'emergency') return PROPOSE;
     return error.reason === 'needs_api_token'
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
@@ -117,6 +120,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
     })[command],
   // Such a token cannot run whoami either.
   only_inventories: 'use another token for this',
+  held: (_, { canPropose }) => (canPropose ? PROPOSE : undefined),
   raced: REPEAT,
   outdated: undefined,
   foreign_pillarenv: SEE_ENVS,

@@ -48,7 +48,7 @@ type ApiCommand<
    */
   body?: (given: Given, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
-  asks?: (args: Arguments<A>, id: string) => string;
+  asks?: (args: Arguments<A>, id: string, options: Options<O>) => string;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
@@ -117,7 +117,7 @@ export function apiCommand<
           columns,
         );
       const id = ids[names.length - 1] ?? '';
-      if (asks !== undefined) await confirm(asks(given.args, id), yes === true);
+      if (asks !== undefined) await confirm(asks(given.args, id, given.options), yes === true);
       const needsRecord = etag === undefined || effect !== undefined;
       const before = needsRecord ? await readTagged(api, calls, params, mayBeMissing) : undefined;
       const headers = ifMatch === undefined && etag === undefined ? {} : conditionOn(etag ?? before?.etag);

@@ -2,7 +2,9 @@ import type { Api } from '@colonnade/api-client';
 import type { Given } from './command.ts';
 import { refusal, usageError } from './errors.ts';
 import type { Session } from './session.ts';
+import { closest } from './terminal/closest.ts';
 import type { Parsed } from './terminal/command-line.ts';
+import { namesOf } from './terminal/names.ts';
 
 export type NamedMinion = { master: string; minion_id: string };
 
@@ -17,7 +19,7 @@ export async function withMasters(session: Session, { command, given }: Parsed):
     // MASTER/ID already names the master.
     if (typeof id !== 'string' || id.includes('/') || options[name] !== undefined) continue;
     options[name] = await findMaster(session.api(), id, name);
-    if (options[name] === undefined) throw unlisted(id, `add --${name}`);
+    if (options[name] === undefined) throw await unlisted(session, id, `add --${name}`);
   }
   return { ...given, options };
 }
@@ -43,7 +45,7 @@ export async function resolveMinion(session: Session, text: string): Promise<Nam
   if (named === '' || id === '') throw usageError(`--minion: "${text}" is neither ID nor MASTER/ID`);
   const masters = named === undefined ? await listMasters(session.api(), id) : [named];
   const [master, other] = masters;
-  if (master === undefined) throw unlisted(id, `use --minion MASTER/${id}`);
+  if (master === undefined) throw await unlisted(session, id, `use --minion MASTER/${id}`);
   if (other === undefined) return { master, minion_id: id };
   throw usageError(
     `several masters have ${id}: use ${masters.map((one) => `--minion ${one}/${id}`).join(' or ')}`,
@@ -56,6 +58,10 @@ export async function listMasters(api: Api, id: string): Promise<string[]> {
   return found.filter((one) => one.id === id).map(({ master }) => master);
 }
 
-function unlisted(id: string, advice: string): Error {
-  return refusal(`no master has a minion ${id}; if it was deleted or your role cannot list it, ${advice}`);
+async function unlisted({ api }: Session, id: string, advice: string): Promise<Error> {
+  const near = closest(id, await namesOf(api, [], 'minion', { start: id.slice(0, 1) }));
+  const hint = near === undefined ? 'if' : `did you mean ${near}? If`;
+  return refusal(
+    `no master has a minion ${id}; ${hint} it was deleted or your role cannot list it, ${advice}`,
+  );
 }

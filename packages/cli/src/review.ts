@@ -60,7 +60,7 @@ function tellSealed(out: Session['out'], { name, fields }: NonNullable<ProposalV
     const key = keys.at(-1);
     const label = key === undefined ? name : String(readKey(key));
     const shown = /^[\w.-]+$/u.test(label) ? label : JSON.stringify(label);
-    out.note(`Or add ${showPath(keys, name)} through git, with this line in its file:`);
+    out.note(`Or set ${showPath(keys, name)} through git, with this line in its file:`);
     out.note(`  ${/^\d+$/u.test(shown) ? '' : `${shown}: `}!sealed ${id}`);
   }
 }

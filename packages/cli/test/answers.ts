@@ -77,7 +77,7 @@ export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
     assert.equal(
       await say('pillar set squid --collection edge --field workers --value 64'),
       'squid:workers 16 -> 64 in edge; no minion is affected\n' +
-        'warning: squid:workers in collection:edge has no effect on its 4 minions, because collection:cdn wins\n',
+        'warning: squid:workers in collection edge has no effect on its 4 minions, because collection cdn wins\n',
     );
     assert.doesNotMatch(await say('pillar set squid --collection edge --field ttl --value 6'), /warning/u);
   });
@@ -103,6 +103,7 @@ export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
       /add --master salt or --master spare/u,
     );
     assert.match(await say('pillar get via --minion nobody', { code: 2 }), /no master has a minion nobody/u);
+    assert.match(await say('pillar get via --minion edgea', { code: 2 }), /did you mean edge-a\?/u);
   });
 
   test('exposure and task create need MASTER/ID only if several masters have the minion', async () => {

@@ -127,7 +127,7 @@ describe('guarantees of every command', () => {
     const nowhere = await cli.pipe(['pillar', 'move', 'there', '--root']);
     assert.match(nowhere.stderr, /--to-base, --to-collection ID, or --to-minion ID\n/u);
     const gone = await cli.pipe(['history', 'gone', '--root']);
-    assert.match(gone.stderr, /no pillar of this name on base/u);
+    assert.match(gone.stderr, /base has no pillar "/u);
     for (const command of [
       ['minion', 'add'],
       ['scope', 'restore'],

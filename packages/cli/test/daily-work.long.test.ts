@@ -358,7 +358,7 @@ describe("an operator's daily work", () => {
     await privateFile(cli.dir, 'losing.json', JSON.stringify([losing]));
     assert.match(
       (await cli.pipe('import losing.json --dry-run'.split(' '))).stderr,
-      /warning: record 1: site in collection:early has no effect on its 1 minion, because collection:late wins/u,
+      /warning: record 1: site in collection early has no effect on its 1 minion, because collection late wins/u,
     );
     await mkdir(path.join(cli.dir, 'ruled'));
     await privateFile(cli.dir, 'ruled/estate.yaml', 'not_secret: [map_key, plain_ssh_key]\n');
@@ -366,19 +366,19 @@ describe("an operator's daily work", () => {
     await appendFile(path.join(cli.dir, 'ruled/collections/early.yaml'), 'pillars:\n  site: 1\n');
     assert.match(
       (await cli.pipe(['plan', 'ruled'])).stdout,
-      /Warnings\s+! site in collection:early has no effect on its 1 minion/u,
+      /Warnings\s+! site in collection early has no effect on its 1 minion/u,
     );
     const notes = async (line: string) =>
       (await runAsOnTerminal(`pillar create ${line}`.split(' '), { env: cli.env, cwd: cli.dir })).output;
     assert.match(
       await notes('app --collection early --value {"db":{"port":2}}'),
-      /warning: app in collection:early has no effect on its 1 minion, because collection:late wins/u,
+      /warning: app in collection early has no effect on its 1 minion, because collection late wins/u,
     );
     assert.doesNotMatch(await notes('cache --collection early --value {"size":2}'), /warning/u);
     await privateFile(cli.dir, 'refers.yaml', 'db: !ref site');
     assert.match(
       await notes('app --minion web-2 --value-file refers.yaml'),
-      /the reference at app:db in \S+ replaces the whole mapping from collection:late/u,
+      /the reference at app:db in \w+ \S+ replaces the whole mapping from collection late/u,
     );
   });
 });

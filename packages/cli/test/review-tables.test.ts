@@ -21,12 +21,14 @@ async function shownFor(command: string, answer: object): Promise<string> {
   return stripVTControlCharacters(output);
 }
 
-test('the audit list shows a short time, and the object in one column', async () => {
+test('the audit list shows a short time, and a sentence', async () => {
   const object = { resource: 'pillars', namespace: 'collection:web-shop', name: 'nginx' };
-  const items = [{ at: AT, user: 'ed', verb: 'update', ...object, status: 200 }];
+  const items = [
+    { at: AT, user: 'ed', kind: 'change', verb: 'update', uri: '/pillars/p', ...object, status: 200 },
+  ];
   assert.match(
     await shownFor('audit list', { items, next_cursor: null, unverified: 0 }),
-    /^2026-01-05T02:07:24Z +ed +update +pillars collection:web-shop nginx +200$/mu,
+    /^2026-01-05T02:07:24Z +ed +200 +changed nginx in web-shop$/mu,
   );
 });
 
@@ -36,6 +38,47 @@ test('the history marks a version that was written in an emergency', async () =>
   assert.match(
     await shownFor('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
     /128 +emergency e1: Site is down$/mu,
+  );
+});
+
+test('the history says where a pillar came from', async () => {
+  const version = (op: string, pillarenv: string, name: string) => ({
+    clock: 1,
+    at: AT,
+    op,
+    pillarenv,
+    name,
+  });
+  const items = [
+    version('create', 'collection:db', 'pg'),
+    version('move', 'base', 'pg'),
+    version('move', 'base', 'sql'),
+  ];
+  assert.match(
+    await shownFor('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
+    /create +pg .*\n.* move from db +pg .*\n.* rename from pg +sql /u,
+  );
+});
+
+test("a minion's oldest state is called first recorded", async () => {
+  const items = [{ clock: 3, op: 'known', collections: ['web'] }];
+  assert.match(
+    await shownFor('minion history east web-1', { items, next_cursor: null }),
+    / first recorded +web /u,
+  );
+});
+
+test('an empty exposure has no table, and says that earlier versions are not covered', async () => {
+  const shown = await shownFor('exposure --user ada', { items: [], limits: [], next_cursor: null });
+  assert.match(shown, /^No current or proposed secret was found\. .*restored/u);
+});
+
+test("explain's heading doesn't name the owner of a collection", async () => {
+  const pillarenv = 'base,collection:web;user:ann,minion_id:web-1;master:east';
+  const answer = { minion_id: 'web-1', master: 'east', pillarenv, clock: 7, keys: [], scopes: [] };
+  assert.match(
+    await shownFor('explain web-1 --master east', answer),
+    /^web-1 of east, clock 7, pillarenv base,collection:web,minion_id:web-1;master:east$/mu,
   );
 });
 

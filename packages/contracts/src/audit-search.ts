@@ -25,6 +25,8 @@ export const zAuditFilter = z.strictObject({
   until: zTimeInput.optional(),
 });
 
+const zPlace = z.strictObject({ pillarenv: z.string(), name: z.string() });
+
 /** A completed request in the audit log, without its bodies. Strings that the record lacks are empty. */
 export const zAuditEntry = z.strictObject({
   audit_id: z.string(),
@@ -47,9 +49,21 @@ export const zAuditEntry = z.strictObject({
   notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
   /**
    * Included with `notes`, if the record says what became of a change. `result` is `written`, `held`, `proposed`,
-   * `applied` or `emergency`, and `author` is the author of an applied proposal.
+   * `applied`, `emergency`, `rejected` or `withdrawn`, and `author` is the author of an applied proposal.
    */
   outcome: z.strictObject({ result: z.string(), proposal: z.string(), author: z.string() }).optional(),
+  /** Included with `notes`. Each field is present only if the record has it. */
+  facts: z
+    .strictObject({
+      /** The environment of a root pillar that is not in `base`. */
+      environment: z.string().optional(),
+      move: z.strictObject({ from: zPlace, to: zPlace }).optional(),
+      /** Whether the caller asked for an emergency write, even if it was refused. */
+      is_emergency: z.boolean().optional(),
+      /** The `reason` of the error. */
+      cause: z.string().optional(),
+    })
+    .optional(),
 });
 export type AuditEntry = z.infer<typeof zAuditEntry>;
 

@@ -43,6 +43,15 @@ export const AUDIT_TRACE_ID = 'colonnade/trace-id';
 export const AUDIT_PART_OF = 'colonnade/part-of';
 /** The `MASTER/ID` of the minion whose own pillar a completed request or a change affected. */
 export const AUDIT_MINION = 'colonnade/minion';
+/** The Salt environment of a root pillar that is not in `base`. */
+export const AUDIT_ENVIRONMENT = 'colonnade/environment';
+/** The pillarenv and name of a pillar before and after a move or a rename. */
+export const AUDIT_MOVE = {
+  from: { pillarenv: 'colonnade/from-scope', name: 'colonnade/from-name' },
+  to: { pillarenv: 'colonnade/to-scope', name: 'colonnade/to-name' },
+} as const;
+/** The `reason` of the error that a request ended with, such as `breaks_schema`. */
+export const AUDIT_CAUSE = 'colonnade/cause';
 /** Set to `true` on a completed request that only showed what it would change. */
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
 /** The reason that the caller gave for a completed request. */
@@ -60,9 +69,16 @@ export const AUDIT_APPROVERS = 'colonnade/approvers';
 export const AUDIT_PROTECTIONS = 'colonnade/protections';
 export const AUDIT_COUNTS_AS = 'colonnade/counts-as';
 export const AUDIT_EMERGENCY = 'colonnade/emergency';
-/** The result of a change to the estate. A request that failed for any other reason has no result. */
+/** The result of a change to the estate, or of closing a proposal. Other failed requests have no result. */
 export const AUDIT_RESULT = 'colonnade/result';
-export type AuditResult = 'written' | 'held' | 'proposed' | 'applied' | 'emergency';
+export type AuditResult =
+  | 'written'
+  | 'held'
+  | 'proposed'
+  | 'applied'
+  | 'emergency'
+  | 'rejected'
+  | 'withdrawn';
 /** The author of the proposal that a request applied. The history attributes the change to this user. */
 export const AUDIT_AUTHOR = 'colonnade/author';
 /** The clock of the version that a completed reveal showed. */

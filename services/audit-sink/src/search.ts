@@ -1,9 +1,17 @@
 import {
   createMatcher,
+  excludesRoutine,
   findNewest,
+  isFinished,
+  isRoutine,
   type KnownStretches,
+  notesOf,
+  outcomeOf,
   type ParsedEvent,
+  pillarenvOf,
+  revealedBy,
   type Stretch,
+  summarise,
 } from '@colonnade/audit-log';
 import { type Route, route } from '@colonnade/bus';
 import {
@@ -18,16 +26,6 @@ import {
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
 import type { AuditSinkConfig } from './config.ts';
-import {
-  excludesRoutine,
-  isFinished,
-  isRoutine,
-  notesOf,
-  outcomeOf,
-  pillarenvOf,
-  revealedBy,
-  summarise,
-} from './summarise.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchAnswer = ReturnType<typeof auditSearch.response.parse>;

@@ -2,13 +2,18 @@ import assert from 'node:assert/strict';
 import { appendFile, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { findNewest, type KnownStretches, listReadable, type ParsedEvent } from '@colonnade/audit-log';
+import {
+  findNewest,
+  isRoutine,
+  type KnownStretches,
+  listReadable,
+  type ParsedEvent,
+} from '@colonnade/audit-log';
 import { auditSearch, startCall } from '@colonnade/contracts';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createKnownStretches, type SearchRequest, searchLog } from '../src/search.ts';
-import { isRoutine } from '../src/summarise.ts';
 import { openSearchedLog, type SearchedLog, SORTS, type Sort, timeOf } from './search-log.ts';
 import { prepareSink, publishMany } from './support.ts';
 

@@ -1,46 +1,83 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ParsedEvent } from '@colonnade/audit-log';
-import { REQUEST_COLUMNS } from './audit-lines.ts';
+import { REQUEST_COLUMNS, SENTENCE_COLUMNS } from './audit-lines.ts';
 
-function cellOf(
-  title: string,
+const NGINX = { resource: 'pillars', namespace: 'collection:web', name: 'nginx' };
+
+function eventOf(
+  verb: string,
+  objectRef: object,
   code: number,
-  notes: Record<string, string>,
-  form: 'of' | 'piped' | 'csv' = 'of',
-): string | undefined {
-  const event: unknown = {
-    requestURI: '/proposals/p1/apply',
-    objectRef: { resource: 'pillars', subresource: 'apply' },
-    responseStatus: { code },
-    annotations: Object.fromEntries(Object.entries(notes).map(([name, text]) => [`colonnade/${name}`, text])),
-  };
-  return REQUEST_COLUMNS.find((column) => column.title === title)?.[form]?.(event as ParsedEvent);
+  notes: object = {},
+  requestURI = '/x',
+): ParsedEvent {
+  const annotations = Object.fromEntries(
+    Object.entries(notes).map(([name, text]) => [`colonnade/${name}`, text]),
+  );
+  const event: unknown = { verb, requestURI, objectRef, responseStatus: { code }, annotations };
+  return event as ParsedEvent;
 }
 
-test('the audit table marks proposals and emergency writes, and names the author of an applied proposal', () => {
-  assert.equal(cellOf('RESULT', 200, { result: 'written' }), '200');
-  assert.equal(cellOf('RESULT', 202, { result: 'proposed', proposal: 'p1' }), '202 proposed as p1');
-  assert.equal(cellOf('RESULT', 200, { result: 'emergency', proposal: 'p1' }), '200 emergency');
-  assert.equal(
-    cellOf('RESULT', 200, { result: 'applied', author: 'ed', 'part-of': 'a1' }),
-    '200 for ed by /proposals/p1/apply',
+const tell = (...given: Parameters<typeof eventOf>) => SENTENCE_COLUMNS.at(-1)?.of(eventOf(...given));
+
+test('a terminal says what became of a write', () => {
+  for (const [code, notes, expected] of [
+    [200, { result: 'written' }, 'changed nginx in web'],
+    [202, { result: 'proposed', proposal: 'p1' }, 'proposed to change nginx in web (proposal p1)'],
+    [200, { result: 'emergency', proposal: 'p1' }, 'changed nginx in web in an emergency (proposal p1)'],
+    [403, { emergency: 'true' }, 'was not allowed to change nginx in web in an emergency'],
+    [409, { result: 'held', cause: 'held' }, 'tried to change nginx in web, which needs approval'],
+    [422, { cause: 'breaks_schema' }, 'failed to change nginx in web: it would break a schema'],
+    [200, { 'dry-run': 'true' }, 'previewed a request to change nginx in web'],
+    [200, { 'part-of': 'a1' }, 'changed nginx in web, as part of /x'],
+    [
+      200,
+      { result: 'applied', author: 'ed', proposal: 'p1', 'part-of': 'a1' },
+      "applied ed's proposal to change nginx in web (proposal p1)",
+    ],
+  ] as const)
+    assert.equal(tell('update', NGINX, code, notes), expected);
+});
+
+test('a terminal names both ends of a move or a rename', () => {
+  const from = { 'from-scope': 'collection:db;user:ann', 'from-name': 'pg' };
+  const to = (scope: string, name: string) => ({ ...from, 'to-scope': scope, 'to-name': name });
+  assert.equal(tell('update', NGINX, 200, to('minion_id:web-9;master:m', 'pg')), 'moved pg from db to web-9');
+  assert.equal(tell('create', NGINX, 200, to(from['from-scope'], 'sql')), 'renamed pg to sql in db');
+});
+
+test('a terminal says what a request did, whatever its HTTP method', () => {
+  const close = { resource: 'proposals', name: 'p1', subresource: 'close' };
+  const motd = (namespace: string) => ({ resource: 'pillars', namespace, name: 'motd' });
+  const files = { repository: 'main', commit: '0123456789abcdef', summary: 'no changes' };
+  for (const [told, expected] of [
+    [tell('update', { resource: 'protections', name: 'prod' }, 201), 'created protection prod'],
+    [tell('create', close, 200, { result: 'rejected', proposal: 'p1' }), 'rejected proposal p1'],
+    [tell('create', close, 200, { result: 'withdrawn', proposal: 'p1' }), 'withdrew proposal p1'],
+    [tell('create', close, 200), 'closed proposal p1'],
+    [tell('create', motd('minion'), 201, { minion: 'east/db-1' }), 'created motd in east/db-1'],
+    [tell('delete', motd('root'), 204, { environment: 'dev' }), 'deleted motd in environment dev'],
+    [tell('get', motd('root'), 404), 'failed to read motd in base'],
+    [
+      tell('create', { resource: 'tokens' }, 201, { location: '/tokens/t1', summary: 'user: ed' }),
+      'created token t1 (user: ed)',
+    ],
+    [tell('update', { resource: 'review' }, 200, { summary: 'enabled' }), 'enabled reviews'],
+    [
+      tell('create', { resource: 'pillars', subresource: 'apply' }, 200, files),
+      'applied the files (repository: main, commit: 0123456789ab, no changes)',
+    ],
+    [tell('gap', { resource: 'auditevents', name: '5-9' }, 500), 'recorded a gap in the audit log (5-9)'],
+  ])
+    assert.equal(told, expected);
+});
+
+test('a pipe and CSV get the plain verb, object and result, which scripts compare', () => {
+  const notes = { result: 'applied', author: 'ed', 'part-of': 'a1' };
+  const event = eventOf('update', NGINX, 200, notes, '/proposals/p1/apply');
+  assert.deepEqual(
+    REQUEST_COLUMNS.slice(2).map(({ of }) => of(event)),
+    ['update', 'pillars/collection:web/nginx', '200 by /proposals/p1/apply', 'a1'],
   );
-});
-
-test("the audit table shows a request's repository or summary", () => {
-  assert.equal(cellOf('OBJECT', 200, { repository: 'main' }), 'pillars/apply (repository: main)');
-  assert.match(cellOf('OBJECT', 201, { location: '/repositories/main' }) ?? '', /repository: main/u);
-  assert.equal(cellOf('OBJECT', 200, { summary: '2 created' }), 'pillars/apply (2 created)');
-});
-
-test('a pipe and CSV get the plain object and result, which scripts compare', () => {
-  for (const form of ['piped', 'csv'] as const) {
-    assert.equal(cellOf('OBJECT', 200, { repository: 'main' }, form), 'pillars/apply');
-    assert.equal(cellOf('RESULT', 202, { result: 'proposed', proposal: 'p1' }, form), '202');
-    assert.equal(
-      cellOf('RESULT', 200, { author: 'ed', 'part-of': 'a1' }, form),
-      '200 by /proposals/p1/apply',
-    );
-  }
 });

@@ -1,28 +1,20 @@
-import type { ParsedEvent } from '@colonnade/audit-log';
-import {
-  AUDIT_AUTHOR,
-  AUDIT_DRY_RUN,
-  AUDIT_MINION,
-  AUDIT_PART_OF,
-  AUDIT_PROPOSAL,
-  AUDIT_REPOSITORY,
-  AUDIT_RESULT,
-  AUDIT_SUMMARY,
-} from '@colonnade/contracts';
+import { tellAction } from '@colonnade/api-client/audit-sentences';
+import { notesOf, outcomeOf, type ParsedEvent, summarise } from '@colonnade/audit-log';
+import { AUDIT_DRY_RUN, AUDIT_MINION, AUDIT_PART_OF } from '@colonnade/contracts';
 import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
-import { type Column, clip } from '../terminal/table.ts';
+import type { Column } from '../terminal/table.ts';
 
 const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
 /** Subresources that accept a POST but change nothing. */
 const READ_ONLY_SUBRESOURCES: readonly unknown[] = ['reveal', 'explain'];
 /** The maximum number of unfinished requests to track. Beyond that, the oldest is shown without its result. */
 const MAX_OPEN = 10_000;
-const SUMMARY_WIDTH = 40;
 
 const fieldsOf = (part: unknown) => (part ?? {}) as Readonly<Record<string, unknown>>;
 const userOf = ({ user, impersonatedUser }: ParsedEvent) =>
   [fieldsOf(user).username ?? '-', fieldsOf(impersonatedUser).username].filter(Boolean).join(' as ');
+const pathOf = ({ requestURI }: ParsedEvent) => String(requestURI).split('?')[0];
 const isEnd = ({ stage }: ParsedEvent) => stage === 'ResponseComplete' || stage === 'Panic';
 
 function objectOf({ objectRef, requestURI }: ParsedEvent): string {
@@ -42,43 +34,27 @@ function ownedObjectOf(event: ParsedEvent): string {
   return [objectOf(event), fieldsOf(event.annotations)[AUDIT_MINION]].filter(Boolean).join(' of ');
 }
 
-/** Adds the repository or the summary, for objects that don't show what a request did. */
-function detailedObjectOf(event: ParsedEvent): string {
-  const notes = fieldsOf(event.annotations);
-  const created = /^\/repositories\/(.+)$/u.exec(String(notes['colonnade/location']))?.[1];
-  const repository = notes[AUDIT_REPOSITORY] ?? created;
-  const detail = repository === undefined ? notes[AUDIT_SUMMARY] : `repository: ${repository}`;
-  return ownedObjectOf(event) + (detail === undefined ? '' : ` (${clip(String(detail), SUMMARY_WIDTH)})`);
+function sentenceOf(event: ParsedEvent): string {
+  const entry = { ...summarise(event), notes: notesOf(event), ...outcomeOf(event) };
+  const sentence = tellAction(
+    isDryRun(event) && entry.kind === 'change' ? { ...entry, kind: 'read' } : entry,
+  );
+  const isPart = AUDIT_PART_OF in fieldsOf(event.annotations) && entry.outcome?.result !== 'applied';
+  return isPart ? `${sentence}, as part of ${pathOf(event)}` : sentence;
 }
 
-/** Says what became of a change, unless it was simply written. */
-export function describeOutcome({
-  result,
-  proposal,
-  author,
-}: Record<'result' | 'proposal' | 'author', unknown>): string | undefined {
-  if (result === 'emergency' || result === 'held') return String(result);
-  if (result === 'proposed') return `proposed as ${proposal}`;
-  return author ? `for ${author}` : undefined;
+function statusOf({ annotations, responseStatus }: ParsedEvent): string {
+  return 'colonnade/aborted' in fieldsOf(annotations)
+    ? 'aborted'
+    : String(fieldsOf(responseStatus).code ?? 'no end');
 }
 
-function detailedResultOf(event: ParsedEvent): string {
-  const notes = fieldsOf(event.annotations);
-  const outcome = describeOutcome({
-    result: notes[AUDIT_RESULT],
-    proposal: notes[AUDIT_PROPOSAL],
-    author: notes[AUDIT_AUTHOR],
-  });
-  return resultOf(event, outcome);
-}
-
-function resultOf(event: ParsedEvent, outcome?: string): string {
+function resultOf(event: ParsedEvent): string {
   const { code, reason } = fieldsOf(event.responseStatus);
   const notes = fieldsOf(event.annotations);
-  if (AUDIT_PART_OF in notes)
-    return [code, outcome, 'by', String(event.requestURI).split('?')[0]].filter(Boolean).join(' ');
+  if (AUDIT_PART_OF in notes) return `${code} by ${pathOf(event)}`;
   if ('colonnade/aborted' in notes) return 'aborted';
-  return [code ?? 'no end', reason ?? outcome, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
+  return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
 }
 
 /** Whether a request may have changed something, meaning that it was not a read or a dry run and was not refused. */
@@ -93,16 +69,33 @@ export function isWrite(event: ParsedEvent): boolean {
   );
 }
 
+const TIME: Column<ParsedEvent> = {
+  title: 'TIME',
+  of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, ''),
+};
+const USER: Column<ParsedEvent> = { title: 'USER', of: userOf };
+const AUDIT_ID: Column<ParsedEvent> = {
+  title: 'AUDIT ID',
+  of: ({ annotations, auditID }) => String(fieldsOf(annotations)[AUDIT_PART_OF] ?? auditID),
+};
+
+/** The table for a pipe and for CSV. Scripts compare its cells. */
 export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
-  { title: 'TIME', of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, '') },
-  { title: 'USER', of: userOf },
+  TIME,
+  USER,
   { title: 'VERB', of: ({ verb }) => String(verb) },
-  { title: 'OBJECT', of: detailedObjectOf, piped: ownedObjectOf, csv: ownedObjectOf },
-  { title: 'RESULT', of: detailedResultOf, piped: resultOf, csv: resultOf },
-  {
-    title: 'AUDIT ID',
-    of: ({ annotations, auditID }) => String(fieldsOf(annotations)[AUDIT_PART_OF] ?? auditID),
-  },
+  { title: 'OBJECT', of: ownedObjectOf },
+  { title: 'RESULT', of: resultOf },
+  AUDIT_ID,
+];
+
+/** The table for a terminal. */
+export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
+  TIME,
+  USER,
+  { title: 'STATUS', of: statusOf },
+  AUDIT_ID,
+  { title: 'WHAT', of: sentenceOf },
 ];
 
 /**

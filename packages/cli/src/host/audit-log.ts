@@ -12,7 +12,7 @@ import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
-import { isWrite, lastStages, REQUEST_COLUMNS, showStage } from './audit-lines.ts';
+import { isWrite, lastStages, REQUEST_COLUMNS, SENTENCE_COLUMNS, showStage } from './audit-lines.ts';
 
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
@@ -50,7 +50,7 @@ export const auditFind = defineCommand({
     ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what Ann revealed this week'],
     ['audit find --log audit.log --resource pillars --name motd --json', 'everything about one pillar'],
   ],
-  async run({ out, env, json, csv, signal }, { options }) {
+  async run({ out, env, json, csv, isForPerson, signal }, { options }) {
     using progress = createProgress();
     let found = 0;
     let skipped = false;
@@ -61,7 +61,7 @@ export const auditFind = defineCommand({
     const query = readQuery(options, Date.now());
     const records = findEvents(logPath(options, env), query, { onSkipped });
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
-    const table = out.table(REQUEST_COLUMNS);
+    const table = out.table(isForPerson ? SENTENCE_COLUMNS : REQUEST_COLUMNS);
     const rows: ParsedEvent[] = [];
     try {
       for await (const { file, line, event } of isTable || options.writes ? lastStages(records) : records) {

@@ -67,7 +67,7 @@ function layerLines({ winner, overrode, merge }: Key): string[] {
     const parts = [
       `${i === 0 ? 'won ' : merge === undefined ? 'over' : 'with'} ${originText(origin)}`,
       ...(pid === null ? [] : [version === undefined ? pid : `${pid} clock ${version}`]),
-      ...(by === undefined ? [] : [`${textOf(by)} ${textOf(at)}`]),
+      ...(by === undefined ? [] : [`by ${textOf(by)} at ${textOf(at)}`]),
       ...(by === undefined || value === undefined ? [] : [valueText(origin)]),
       ...(reason === undefined ? [] : [`reason: ${reason}`]),
     ];

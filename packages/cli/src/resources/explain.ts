@@ -66,10 +66,18 @@ export const explain = defineCommand({
       ? api.call('GET /explain', { query: { ...asked, at: at?.toString() } })
       : api.call('POST /explain/preview', { body: { ...asked, changes, collections } }));
     await showLines(session, explanation, (found) =>
-      explanationLines(found, name, { showsLayers: options.layers, omitsValues: options['omit-values'] }),
+      explanationLines(session.isForPerson ? withoutOwners(found) : found, name, {
+        showsLayers: options.layers,
+        omitsValues: options['omit-values'],
+      }),
     );
   },
 });
+
+/** A collection's pillarenv ends with its owner, whom a reader would mistake for the user who ran the command. */
+function withoutOwners(found: Explanation): Explanation {
+  return { ...found, pillarenv: found.pillarenv.replaceAll(/(?<=collection:[^,;]+);user:[^,]*/gu, '') };
+}
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Changes> {

@@ -35,14 +35,18 @@ export const exposure = defineCommand({
     const query = await queryOf(session, options);
     const answer = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(answer);
-    await showTable(session, answer.items, {
-      TARGET: targetText,
-      NAME: 'name',
-      FIELD: 'field',
-      WHY: 'why',
-      COMMAND: 'command',
-    });
-    if (answer.items.length === 0) session.out.note('No secret was found.');
+    if (answer.items.length > 0 || !session.isForPerson)
+      await showTable(session, answer.items, {
+        TARGET: targetText,
+        NAME: 'name',
+        FIELD: 'field',
+        WHY: 'why',
+        COMMAND: 'command',
+      });
+    if (answer.items.length === 0)
+      session.out.note(
+        'No current or proposed secret was found. Earlier versions matter only if they are restored.',
+      );
     for (const limit of answer.limits) session.out.note(limit);
   },
 });

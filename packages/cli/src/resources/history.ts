@@ -1,4 +1,5 @@
 import type { Answer } from '@colonnade/api-client';
+import { nameScope } from '@colonnade/api-client/audit-sentences';
 import { entriesOf, isMapping, objectOf, orderedText, type Value } from '@colonnade/value';
 import { detailText, viewChange, visibleName } from '@colonnade/value/changes';
 import { isMarker, outlineOf, outlineText } from '@colonnade/value/outline';
@@ -139,16 +140,29 @@ function versionColumns(): Columns<Version> {
     previous = version.outline;
     return text;
   };
+  let former: Version | undefined;
+  const what = (version: Version) => {
+    const text = version.op === 'move' && former !== undefined ? moveText(former, version) : version.op;
+    former = version;
+    return text;
+  };
+  const op = (version: Version) => version.op;
   const reason = (version: Version) => textOf(version.reason);
   return {
     CLOCK: { right: 'clock' },
     AT: 'at',
     BY: 'by',
-    WHAT: 'op',
+    WHAT: { of: what, piped: op, csv: op },
     NAME: 'name',
     VALUE: { of: value, csv: versionValue },
     REASON: { of: reasonWithEmergency, piped: reason, csv: reason },
   };
+}
+
+function moveText(from: Version, to: Version): string {
+  return from.pillarenv === to.pillarenv
+    ? `rename from ${visibleName(from.name)}`
+    : `move from ${nameScope(from.pillarenv)}`;
 }
 
 function reasonWithEmergency({ reason, emergency }: Version): string {

@@ -94,7 +94,7 @@ export const MINIONS = [
   apiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',
     details:
-      'Also works for deleted minions. "known" marks the oldest recorded state, such as the registration. "gap" means that changes before that row are missing.',
+      'Also works for deleted minions. "first recorded" ("known" in a pipe) marks the oldest state, usually the registration. "gap" means that changes before that row are missing.',
     args,
     examples: [['minion history salt-east shop-1.example', 'who changed its collections, when and why']],
     calls: 'GET /masters/:master/minions/:id/history',
@@ -102,7 +102,11 @@ export const MINIONS = [
       CLOCK: { right: 'clock' },
       AT: 'at',
       BY: 'by',
-      WHAT: 'op',
+      WHAT: {
+        of: ({ op }) => (op === 'known' ? 'first recorded' : op),
+        piped: ({ op }) => op,
+        csv: ({ op }) => op,
+      },
       COLLECTIONS: 'collections',
       'BY RULE': 'rule_collections',
       REASON: 'reason',

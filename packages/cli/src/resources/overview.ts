@@ -1,9 +1,9 @@
 import type { Answer } from '@colonnade/api-client';
+import { tellAction } from '@colonnade/api-client/audit-sentences';
 import { AUDIT_KINDS } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { describeOutcome } from '../host/audit-lines.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
 import {
   type Field,
@@ -18,11 +18,6 @@ import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
 
-type Status = Answer<'GET /audit'>['items'][number];
-const statusCode = ({ status }: Status) => String(status);
-const statusText = ({ status, outcome }: Status) =>
-  [String(status), outcome && describeOutcome(outcome)].filter(Boolean).join(' ');
-
 const AUDIT_COLUMNS = {
   TIME: 'at',
   USER: 'user',
@@ -30,7 +25,15 @@ const AUDIT_COLUMNS = {
   RESOURCE: 'resource',
   NAMESPACE: 'namespace',
   NAME: 'name',
-  STATUS: { of: statusText, piped: statusCode, csv: statusCode },
+  STATUS: 'status',
+} as const;
+
+const AUDIT_SENTENCES = {
+  TIME: 'at',
+  USER: 'user',
+  STATUS: 'status',
+  WHAT: (entry: Answer<'GET /audit'>['items'][number]) =>
+    tellAction({ ...entry, status: Number(entry.status) }),
 } as const;
 
 export const OVERVIEW = [
@@ -53,7 +56,7 @@ export const OVERVIEW = [
     async run(session, { options }) {
       const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
       const filter = { user, verb, resource, namespace, name, cluster, kind, audit_id, ...spanOf(options) };
-      const notes = session.out.isTerminal && !session.json ? 'show' : undefined;
+      const notes = session.isForPerson ? 'show' : undefined;
       let unverified = 0;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
@@ -62,12 +65,7 @@ export const OVERVIEW = [
         unverified += Number(page.unverified);
         return page;
       };
-      await showPages(
-        session,
-        options.limit,
-        read,
-        session.isForPerson ? narrowAuditColumns() : AUDIT_COLUMNS,
-      );
+      await showPages(session, options.limit, read, session.isForPerson ? AUDIT_SENTENCES : AUDIT_COLUMNS);
       if (unverified === 0) return EXIT.ok;
       session.out.note(
         `warning: skipped lines that do not match the hash chain: ${unverified}. Run "colonnade audit verify".`,
@@ -162,12 +160,4 @@ function spanOf({ since, until }: Record<'since' | 'until', string | undefined>)
 
 function versionText(version: Version | undefined): string {
   return version === undefined || version.op === 'delete' ? '-' : versionValue(version);
-}
-
-/** Joins the resource, namespace and name. As three padded columns, they are all truncated on most terminals. */
-function narrowAuditColumns() {
-  const { TIME, USER, VERB, STATUS } = AUDIT_COLUMNS;
-  const OBJECT = ({ resource, namespace, name }: Answer<'GET /audit'>['items'][number]) =>
-    textOf([resource, namespace, name].filter(Boolean).join(' '));
-  return { TIME, USER, VERB, OBJECT, STATUS };
 }

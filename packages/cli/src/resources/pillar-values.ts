@@ -145,6 +145,11 @@ export const PILLAR_VALUES = [
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
       const keys = field === undefined ? undefined : readPath(field);
       const pillar = await readPillar(session, given);
+      if (options.hidden && isWholeSecret(pillar))
+        throw new ColonnadeError(
+          'conflict',
+          `${pillar.name} is encrypted as a whole, so it can't be hidden: delete it, and create it again with --secret --hidden`,
+        );
       const write = (outline: Value) => {
         refuseUnsealing(outlineIn(pillar), outline);
         return writeOutline(session, pillar, outline, { hidden, yes });

@@ -19,6 +19,7 @@ import { warnOfName } from '../terminal/input.ts';
 import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import {
   DESTINATION_NAMES,
+  describeTarget,
   PILLAR,
   PILLAR_ARGUMENT,
   readTarget,
@@ -36,7 +37,10 @@ export const PILLARS = [
       ['pillar delete motd --base', 'with a confirmation prompt'],
       ['pillar delete motd --base --yes', 'without asking'],
     ],
-    asks: ({ pillar }, pid) => `delete pillar ${pillar} (${pid})`,
+    asks({ pillar }, _pid, options) {
+      const target = readTarget(options);
+      return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
+    },
     calls: 'DELETE /pillars/:pid',
   }),
   apiCommand('pillar for-target', {

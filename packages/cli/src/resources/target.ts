@@ -114,7 +114,7 @@ export async function resolvePid(
   if (found !== undefined) return found;
   const last = (await findDeleted(api, pillar)).find((one) => isDeepStrictEqual(targetOf(one), target));
   if (last !== undefined && orDeleted) return last.pid;
-  const why = `there is no pillar of this name on ${describe(target)}`;
+  const why = `${describeTarget(target)} has no pillar "${pillar}"`;
   if (last === undefined) throw new ColonnadeError('not_found', why);
   const deleted = `${last.by} deleted it at ${last.at} (pid ${last.pid})`;
   throw new NotFoundWithHint(`${why}: ${deleted}; "colonnade pillar restore" brings it back`);
@@ -196,7 +196,7 @@ async function findInCollection(api: Api, id: string, name: string): Promise<str
   );
 }
 
-function describe(target: Target): string {
+export function describeTarget(target: Target): string {
   if (target.tgt_type === 'root') return 'env' in target ? `environment ${target.env}` : 'base';
   if (target.tgt_type === 'collection') return `collection ${target.collection_id}`;
   return `minion ${target.minion_id} of ${target.master}`;

@@ -70,7 +70,13 @@ export const UNDO = [
       const headers = conditionOn(pillar?.etag);
       const diff = await api.call('GET /pillars/:pid/diff', { params });
       const { question, post } = planUndo(diff);
-      for (const line of ['the last change:', ...diffLines(diff)]) session.out.note(line);
+      const lines =
+        diff.to.op === 'create'
+          ? [
+              `the last change created ${diff.to.name} (by ${diff.to.by}, at ${diff.to.at}), so undoing it deletes the pillar`,
+            ]
+          : ['the last change:', ...diffLines(diff)];
+      for (const line of lines) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
       const revived = isRestore ? await findRevived(session, params.pid, diff.from.clock) : undefined;
       await confirm(

@@ -31,3 +31,11 @@ test('a terminal shows a time to the second and never truncates it, and a pipe g
     assert.match(shown(), /^2026-12-30T02:07:24\.925612Z {2}n/u);
   }
 });
+
+test('a spare column is dropped before a final sentence wraps', () => {
+  const row = { USER: 'ed', 'AUDIT ID': 'a'.repeat(36), WHAT: 'w'.repeat(60) };
+  const columns = Object.entries(row).map(([title, text]) => ({ title, of: () => text }));
+  const shown = (width: number) => createTable(columns, { width, bold: String }).render([row])[1] ?? '';
+  assert.match(shown(120), /^ed +a{36} {2}w{60}$/u);
+  assert.match(shown(100), /^ed +w{60}$/u);
+});

@@ -23,10 +23,13 @@ const LEAST = 8;
 
 /** Long text is not shrunk below this width. Columns are dropped instead. */
 const READABLE = 24;
+
+// Columns are classified by title, so that a title behaves the same way in every table.
+
 /** The columns that identify a row and get pasted into the next command. They are truncated last. */
 const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT'];
-/** As the last column, these are never truncated, because a part of one is useless. The terminal wraps them instead. */
-const WHOLE: readonly string[] = ['COMMAND', 'REASON'];
+/** If one of these is the last column, the terminal wraps it, because a truncated command or sentence is useless. */
+const WHOLE: readonly string[] = ['COMMAND', 'REASON', 'WHAT'];
 /** On a terminal, these times are shown to the second and are never truncated. */
 const TIMES: readonly string[] = ['TIME', 'AT'];
 /** The columns to drop on a narrow terminal, in this order. */
@@ -73,12 +76,8 @@ function layOut<Row>(
     most: Number.POSITIVE_INFINITY,
   }));
   if (room === undefined) return places;
-  const last = places.at(-1);
-  if (last !== undefined && WHOLE.includes(last.column.title)) {
-    const left = room - Math.min(last.width, READABLE) - GAP.length;
-    return [...layOut(columns.slice(0, -1), widths, left), last];
-  }
-  const mayShrink = ({ column }: SizedColumn<Row>) => !TIMES.includes(column.title);
+  const whole = places.slice(-1).find(({ column }) => WHOLE.includes(column.title));
+  const mayShrink = (place: SizedColumn<Row>) => place !== whole && !TIMES.includes(place.column.title);
   const isText = (place: SizedColumn<Row>) => mayShrink(place) && !NAMING.includes(place.column.title);
   const isOver = (widthOf: (place: SizedColumn<Row>) => number) =>
     places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
@@ -86,6 +85,7 @@ function layOut<Row>(
     if (isOver((place) => (isText(place) ? Math.min(place.width, READABLE) : place.width)))
       places = places.filter(({ column }) => column.title !== title);
   }
+  if (whole !== undefined) whole.width = Math.min(whole.width, READABLE);
   for (const place of places.filter(isText)) place.most = place.width;
   for (const group of [places.filter(isText), places.filter(mayShrink)]) {
     for (let most = room; most >= LEAST && isOver(({ width }) => width); most--) {

@@ -73,9 +73,10 @@ function describeChange(change: WriteOutcome['changes'][number]): string {
   return `${path} changed (+${count('added')} -${count('removed')} lines)`;
 }
 
-function describeAffected({ affected, pillar }: WriteOutcome): string {
+function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
   if (affected === undefined) return '';
   if (affected.count === 0) return '; no minion is affected';
+  if (pillar.tgt_type === 'minion' && verb !== 'moved' && affected.count === 1) return '';
   // Naming the pillar's own collection a second time would add nothing.
   const isOwn = affected.collections?.some(
     ({ id }) => pillar.tgt_type === 'collection' && id === pillar.tgt_id,

@@ -50,7 +50,12 @@ export const HISTORY_STEPS: readonly Step[] = [
     shows: /reason: More load, 100%/,
     reads: true,
   },
-  { command: 'minion history', args: () => ['salt', 'all-mover'], shows: /WHAT[\s\S]* known /, reads: true },
+  {
+    command: 'minion history',
+    args: () => ['salt', 'all-mover'],
+    shows: /WHAT[\s\S]* (?:known|first recorded) /,
+    reads: true,
+  },
   {
     command: 'explain',
     args: (m) => [

@@ -64,14 +64,14 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
-    shows: /bootstrap-admin +create +pillars\/root/,
+    shows: /bootstrap-admin +(?:create +pillars\/root|20[01] .*created \S+ in base)/,
     reads: true,
     json: 'lines',
   },
   {
     command: 'audit list',
     args: () => ['--kind', 'change', '--resource', 'pillars', '--since', '1h'],
-    shows: /create +pillars +root/,
+    shows: /create +pillars +root|created \S+ in base/,
     reads: true,
   },
   { command: 'health', args: () => [], shows: /problems +\d/, reads: true },

@@ -2,12 +2,12 @@ import {
   applyFilter,
   type ChainPoint,
   type EventFilter,
+  isRoutine,
   readMessage,
   statedTime,
 } from '@colonnade/audit-log';
 import type { ConsumerState, Delivery } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
-import { isRoutine } from '../summarise.ts';
 import type { Entry } from './chunk.ts';
 import { type LogFormat, lineOf } from './line-format.ts';
 

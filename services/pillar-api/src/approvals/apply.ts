@@ -47,13 +47,13 @@ export async function prepareApply(
   if (lacking !== undefined) throw lacksApprovals(lacking, proposal, plan.digest);
   const rotations = await requireRotations(parts, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
+  const by = caller.principal.sub;
   const approved = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
   annotate({
-    [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approved})`,
+    [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approved}, applied by ${by})`,
     [AUDIT_APPROVERS]: approvers.join(),
   });
 
-  const by = caller.principal.sub;
   const atMs = Date.now();
   const written = nameChanges(await describeChanges(estate.store, content.mutations));
   const applied = endProposal({ ...proposal, ...written }, 'applied', by);

@@ -49,8 +49,8 @@ export function createGate(estate: DraftParts): Gate {
     if (!isAdmin && held.length === 0) throw new NoEmergency();
     annotate({ [AUDIT_EMERGENCY]: 'true' });
     if (!isAdmin && !held.every((one) => isAmong(one.onCall, one, author))) {
-      const who = 'an admin, or a user who is on call for each protection that holds the change';
-      throw new ColonnadeError('forbidden', `emergency: needs ${who}`, { field: 'emergency' });
+      const who = `an admin or someone on call for ${held.map(({ id }) => id).join(' and ')}`;
+      throw new ColonnadeError('forbidden', `only ${who} can write in an emergency`, { field: 'emergency' });
     }
     const draft = { ...attempt.offer(), author, protections: held, skipped: await attempt.findSkipped() };
     const proposal = draftProposal(

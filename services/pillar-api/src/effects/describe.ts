@@ -32,10 +32,10 @@ export function describeMisfits(misfits: readonly Misfit[], own: OwnNames = unde
     const parts = misfits.map(({ path, reason }) =>
       isOwn(path, own) ? `${path} ${reason}` : 'another pillar',
     );
-    return `the merged pillars would not fit: ${[...new Set(parts)].slice(0, MISFITS_NAMED).join('; ')}. ${ELSEWHERE}`;
+    return `this breaks a schema: ${[...new Set(parts)].slice(0, MISFITS_NAMED).join('; ')}. ${ELSEWHERE}`;
   }
   const more = misfits.length > MISFITS_NAMED ? [`and ${misfits.length - MISFITS_NAMED} more`] : [];
-  return `the merged pillars would not fit: ${[...misfits.slice(0, MISFITS_NAMED).map(describeMisfit), ...more].join('; ')}`;
+  return `this breaks a schema: ${[...misfits.slice(0, MISFITS_NAMED).map(describeMisfit), ...more].join('; ')}`;
 }
 
 /** Names the first ten broken paths, and the first ten minions, in one line. */

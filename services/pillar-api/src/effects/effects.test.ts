@@ -160,12 +160,12 @@ test('warns about a new pillar that loses for all its minions, a reference that 
       create('web', 'shell', 'zsh'),
       create('web', 'app', { db: { port: 3 } }),
     ),
-    ['motd', 'app'].map((name) => `${name} in collection:web has no effect on its 2 minions`),
+    ['motd', 'app'].map((name) => `${name} in collection web has no effect on its 2 minions`),
   );
   for (const value of [{ db: { user: 'u' } }, { db: { port: null } }])
     assert.deepEqual(await warnings(rule, create('web', 'app', value)), []);
   assert.deepEqual(await warnings(create('c', 'app', { db: ref('site'), other: ref('site') })), [
-    'the reference at app:db in minion_id:c;master:m replaces the whole mapping from collection:db instead of merging with it',
+    'the reference at app:db in minion c replaces the whole mapping from collection db instead of merging with it',
   ]);
   const tls = { '!generate': { type: 'certificate', ca: 'internal', names: ['a'], valid: '7300d' } };
   assert.deepEqual(await warnings(create('base', 'tls', tls)), ['the certificate at tls has valid: 7300d']);

@@ -164,5 +164,5 @@ function isPlaceholder(value: Value | undefined): boolean {
 }
 
 function placeOf({ tgtType, tgtId, pillarenv }: PillarRecord): string {
-  return tgtType === 'collection' ? `collection:${tgtId}` : pillarenv;
+  return tgtType === 'collection' || tgtType === 'minion' ? `${tgtType} ${tgtId}` : pillarenv;
 }

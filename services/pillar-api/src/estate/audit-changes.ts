@@ -2,7 +2,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Changed, pillarRef } from '@colonnade/audit';
 import {
   AUDIT_AUTHOR,
+  AUDIT_ENVIRONMENT,
   AUDIT_MINION,
+  AUDIT_MOVE,
   AUDIT_PROPOSAL,
   AUDIT_REASON,
   AUDIT_RESULT,
@@ -18,6 +20,8 @@ const collected = new AsyncLocalStorage<Changed[]>();
 
 /** The request's annotations that the record of each of its changes repeats. */
 const INHERITED = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
+
+type Place = { pillarenv: string; name: string };
 
 const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };
 
@@ -56,18 +60,34 @@ export function notePillars(events: readonly OutboxDraft[]): void {
       tgt_id: tgtId,
       pillarenv,
     } = EVENT_DATA['pillar.updated'].parse(data);
+    const isMove = type === 'pillar.moved' || type === 'pillar.renamed';
+    const move = isMove && moveNotes(EVENT_DATA['pillar.moved'].parse(data).from, { pillarenv, name });
     noteChange({
       verb: VERBS[type] ?? 'update',
       objectRef: pillarRef({ pid, name, tgtType, tgtId }),
-      ...minionNote(pillarenv),
+      annotations: { ...scopeNote(pillarenv).annotations, ...move },
     });
   }
 }
 
+/** Returns the annotations that name both ends of a move or a rename. */
+export function moveNotes(from: Place, to: Place): Record<string, string> {
+  return {
+    [AUDIT_MOVE.from.pillarenv]: from.pillarenv,
+    [AUDIT_MOVE.from.name]: from.name,
+    [AUDIT_MOVE.to.pillarenv]: to.pillarenv,
+    [AUDIT_MOVE.to.name]: to.name,
+  };
+}
+
 /**
- * Returns an annotation naming the minion that owns a pillar, because the audit record's namespace says only `minion`.
+ * Returns an annotation naming a pillar's minion or environment, because the audit record's namespace says only
+ * `minion` or `root`.
  */
-export function minionNote(pillarenv = ''): Pick<Changed, 'annotations'> {
+export function scopeNote(pillarenv = ''): Pick<Changed, 'annotations'> {
   const env = parseEnv(pillarenv);
-  return env.kind === 'minion' ? { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } } : {};
+  if (env.kind === 'minion') return { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } };
+  return env.kind === 'plain' && env.name !== 'base'
+    ? { annotations: { [AUDIT_ENVIRONMENT]: env.name } }
+    : {};
 }

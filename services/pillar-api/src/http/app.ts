@@ -58,6 +58,7 @@ declare module 'fastify' {
     startedMs: number;
     /** The error code of the response, if the request failed. */
     problemCode: ErrorCode | undefined;
+    problemReason: string | undefined;
     /** The bytes of a body that could not be parsed. */
     unparsed: Buffer | undefined;
     outcome: WriteOutcome | undefined;
@@ -144,6 +145,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.decorateRequest('denial', undefined);
   app.decorateRequest('startedMs', 0);
   app.decorateRequest('problemCode', undefined);
+  app.decorateRequest('problemReason', undefined);
   app.decorateRequest('unparsed', undefined);
   app.decorateRequest('outcome', undefined);
   traceRequests(
@@ -352,6 +354,7 @@ function answerError(
     reply,
   );
   request.problemCode = error.code;
+  request.problemReason = error.reason;
   if (error.code === 'internal') events.faulted({ requestId: request.id, error: thrown });
   return writeProblem(reply, error, request.id);
 }

@@ -11,6 +11,7 @@ import {
   pillarRefOfBody,
 } from '@colonnade/audit';
 import {
+  AUDIT_CAUSE,
   AUDIT_DRY_RUN,
   AUDIT_PROPOSAL,
   AUDIT_RESULT,
@@ -23,7 +24,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { groupOf } from '../auth/workload.ts';
-import { minionNote } from '../estate/audit-changes.ts';
+import { scopeNote } from '../estate/audit-changes.ts';
 import { readReason } from '../estate/reasons.ts';
 import { asksForce } from './actor.ts';
 import type { ParsedBody } from './body.ts';
@@ -111,12 +112,13 @@ async function locatePillar(
 }
 
 /**
- * Returns the environment of the minion pillar that the request created. The body is known to be valid only if the
+ * Returns the environment of the minion or root pillar that the request created. The body is known to be valid only if the
  * request succeeded.
  */
 function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
   if (routeOptions.url !== '/pillars' || reply.statusCode >= 400) return undefined;
   const asked = (body as ParsedBody).tree as PillarCreate;
+  if (asked.tgt_type === 'root') return asked.env;
   if (asked.tgt_type !== 'minion') return undefined;
   return minionEnv(asked.minion_id ?? asked.tgt_id ?? '', asked.master ?? '');
 }
@@ -138,7 +140,8 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
       ...(reply.statusCode === 202 && notes.get(request)?.[AUDIT_PROPOSAL]
         ? { [AUDIT_RESULT]: 'proposed' }
         : {}),
-      ...minionNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
+      ...scopeNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
+      ...(request.problemReason === undefined ? {} : { [AUDIT_CAUSE]: request.problemReason }),
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
       ...(asksForce(request) ? { 'colonnade/forced': 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed

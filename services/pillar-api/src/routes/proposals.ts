@@ -1,6 +1,7 @@
 import {
   AUDIT_DIGEST,
   AUDIT_PROPOSAL,
+  AUDIT_RESULT,
   ColonnadeError,
   missing,
   type ProposalPlan,
@@ -183,10 +184,9 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         const by = input.principal.sub;
         const how = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
         const closed = endProposal(proposal, 'closed', by, currentReason(), how);
-        return (
-          refuseClose(reviewer, proposal, proposal.protections) ??
-          transitionTo(closed, { type: 'proposal.closed', by })
-        );
+        const finish = async () => annotate({ [AUDIT_RESULT]: how });
+        const next = { ...transitionTo(closed, { type: 'proposal.closed', by }), finish };
+        return refuseClose(reviewer, proposal, proposal.protections) ?? next;
       }),
     ),
     implement('POST /proposals/:id/acknowledge', (input) =>

@@ -1,7 +1,9 @@
 import type { PillarView } from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
+import { moveNotes } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
+import { annotate } from '../estate/reasons.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
@@ -43,6 +45,7 @@ async function relocate(
   const place = { tgtType, tgtId, pillarenv, name };
   if (name === pillar.name && pillarenv === pillar.pillarenv && tgtType === pillar.tgtType)
     return viewPillar(pillar, await estate.incarnation());
+  annotate(moveNotes(pillar, place));
   await requireOn(principal, 'pillar:write', place);
   const value = await relocateValue(kms, principal, pillar, place, call);
   const { clock, atMs } = await estate

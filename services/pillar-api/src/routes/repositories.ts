@@ -1,6 +1,7 @@
 import { ColonnadeError, missing, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { summarise } from '../estate/reasons.ts';
 import { requireUpgraded } from '../estate/upgraded.ts';
 import { refuseOverlap } from '../git/ownership.ts';
 import { requireReading } from '../git/rights.ts';
@@ -26,6 +27,7 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
     implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
     implement('PUT /review', async ({ principal, body: { enabled } }) => {
       if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
+      summarise(enabled ? 'enabled' : 'disabled');
       if (enabled) await requireUpgraded(bus, 'review', 'would refuse the estate');
       await estate.write({
         by: principal.sub,

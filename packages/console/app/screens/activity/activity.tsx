@@ -17,7 +17,7 @@ import { EntryLine } from './entry-line.tsx';
 const AFTER_CHANGE_MS = 400;
 const EAGER_FOR_MS = 3000;
 const IDLE_MS = 15_000;
-/** Only this many entries show their values automatically, because each needs a request. */
+/** Only this many changes to pillars show their values automatically, because each needs a request. */
 const WITH_VALUES = 15;
 
 const AUDIT_VIEWS = {
@@ -136,7 +136,7 @@ function Filters(filter: EntryFilter) {
 }
 
 function Days({ entries, more }: { entries: Entry[]; more?: () => void }) {
-  const first = new Set(entries.slice(0, WITH_VALUES));
+  const first = new Set(entries.filter(({ pid }) => pid).slice(0, WITH_VALUES));
   return (
     <>
       {[...Map.groupBy(entries, ({ at }) => formatDate(at))].map(([day, ofDay]) => (

@@ -1,3 +1,4 @@
+import { describeAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
 import type { Request } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
 import { isGeneratedName } from '@colonnade/value/outline';
@@ -7,8 +8,7 @@ import { mayEverywhere } from '../../api/rights.ts';
 import { ifMissing, touches } from '../../api/safeguards.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount } from '../../lib/format.ts';
-import { describeScope, TARGET_WORDS } from '../../lib/scopes.ts';
-import { describeAction } from './actions.ts';
+import { describeScope } from '../../lib/scopes.ts';
 import { groupGenerated } from './generated.ts';
 import { verbOfPillar } from './wording.ts';
 
@@ -28,14 +28,16 @@ export type Entry = {
   object: string;
   link?: string;
   place?: string;
-  /** A summary of the change, for when the object alone does not explain it. */
-  summary?: string;
+  /** Replaces `place` in an entry from the audit log, with its leading separator: " in web". */
+  where?: string;
+  /** The end of the sentence: a summary of the change, or why it didn't happen. */
+  rest?: string;
   reason?: string;
   /** Set when a pillar was changed. */
   pid?: string;
   /** The clock of the pillar's version, if the entry comes from the pillar rather than from the audit log. */
   clock?: number;
-  /** Set if the audit log records a move or a rename. Only the history knows where the pillar went. */
+  /** Set if the audit log records a move or a rename. Older records don't say where the pillar went. */
   isMove?: boolean;
   /** Set if a recent emergency wrote to this pillar. Only the history knows whether it wrote this version. */
   mayBeEmergency?: boolean;
@@ -70,7 +72,8 @@ export async function readEntries(
   const found = await find('show').catch((thrown) =>
     hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find() : Promise.reject(thrown),
   );
-  const page = mapPage(found, fromAudit);
+  const items = show === 'all' ? found.items : withoutRepeats(found.items);
+  const page = mapPage({ ...found, items }, fromAudit);
   if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();
   const deed = `skipped ${formatCount(found.unverified, 'line')} that failed the hash chain check. Run`;
@@ -84,6 +87,14 @@ export async function readEntries(
     details: {},
   };
   return { ...page, items: [warning, ...page.items] };
+}
+
+/** Drops the request that applied a proposal if its changes have their own records, which say the same and more. */
+function withoutRepeats(records: readonly AuditEntry[]): AuditEntry[] {
+  const isRequest = ({ resource }: AuditEntry) => resource === 'proposals/apply';
+  const appliedBy = ({ outcome }: AuditEntry) => (outcome?.result === 'applied' ? [outcome.proposal] : []);
+  const told = new Set(records.filter((one) => !isRequest(one)).flatMap(appliedBy));
+  return records.filter((one) => !isRequest(one) || !appliedBy(one).some((id) => told.has(id)));
 }
 
 function mapPage<T>(
@@ -182,7 +193,7 @@ function fromPillar(pillar: Written): Entry {
 
 function fromAudit(found: AuditEntry): Entry {
   const record = withoutProposalId(found);
-  const { audit_id: id, at, kind, user, verb, namespace, uid, uri, notes, outcome } = record;
+  const { audit_id: id, at, kind, user, verb, uid, uri, notes, outcome, facts } = record;
   const [resource = ''] = record.resource.split('/');
   return {
     id: `${id} ${at} ${uri}`,
@@ -191,10 +202,10 @@ function fromAudit(found: AuditEntry): Entry {
     user,
     ...describeAction(record),
     link: linkOf(resource, record),
-    place: resource === 'pillars' ? notes?.minion || placeOfPillar(namespace) : namespace,
     reason: notes?.reason,
     pid: resource === 'pillars' && kind === 'change' && outcome?.result !== 'proposed' ? uid : undefined,
-    isMove: record.resource === 'pillars/move' || record.resource === 'pillars/rename',
+    isMove:
+      facts?.move !== undefined || record.resource === 'pillars/move' || record.resource === 'pillars/rename',
     outcome,
     details: {
       Request: `${verb} ${uri}`,
@@ -203,21 +214,6 @@ function fromAudit(found: AuditEntry): Entry {
       'Audit-ID': id,
     },
   };
-}
-
-/** The record of a proposed creation has the proposal's ID where the new object's would be. */
-function withoutProposalId(record: AuditEntry): AuditEntry {
-  const { name, uid, outcome } = record;
-  if (outcome?.result !== 'proposed') return record;
-  const own = (id: string) => (id === outcome.proposal ? '' : id);
-  return { ...record, name: own(name), uid: own(uid) };
-}
-
-/** An audit record names a collection, but gives only the type of any other target. */
-function placeOfPillar(namespace: string): string {
-  if (namespace === 'root') return TARGET_WORDS.root;
-  const words = Object.entries(TARGET_WORDS).find(([type]) => type === namespace)?.[1];
-  return words ? `one of the ${words}` : describeScope(namespace).name;
 }
 
 function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {

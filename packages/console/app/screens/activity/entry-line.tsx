@@ -11,14 +11,14 @@ import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { InEmergency } from '../../parts/in-emergency.tsx';
 import type { Entry } from './entries.ts';
-import { wordEntry } from './wording.ts';
+import { maskSealed, wordEntry } from './wording.ts';
 
 /** A version matches an audit record if the same user wrote it at most this long before the record. */
 const SAME_REQUEST_MS = 5000;
 
 /** One activity entry, which expands to show its details. */
 export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
-  const { at, kind, user, link, summary, details, outcome } = entry;
+  const { at, kind, user, link, rest, details, outcome } = entry;
   const [isOpen, setOpen] = useState(false);
   const needsHistory = entry.isMove === true || entry.mayBeEmergency === true;
   const { version, before } = useVersion(entry, hasValues || isOpen || needsHistory);
@@ -33,7 +33,8 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
       <Time at={at} format={formatClock} />
       <Icon name={kind} />
       <p>
-        <b>{user}</b> {deed}{' '}
+        <b>{user}</b> {deed}
+        {object && ' '}
         {link ? (
           <a class="mono" href={link}>
             {showName(object)}
@@ -42,8 +43,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
           <span class="mono">{showName(object)}</span>
         )}
         {where && <span class="faint">{where}</span>}
-        {summary && (object === '' ? summary : ` (${summary})`)}
-        {outcome?.result === 'held' && ', which needs approval'}
+        {rest}
         {emergency !== undefined && <InEmergency proposal={emergency} />}
         {proposal && proposal !== link && (
           <>
@@ -56,8 +56,8 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
       <span class="value mono">
         {version && version.op !== 'move' && (
           <>
-            <span>{showBriefly(version)}</span>
-            {before && <small class="was">{contrast(version, 'was', before)}</small>}
+            <span>{maskSealed(showBriefly(version))}</span>
+            {before && <small class="was">{maskSealed(contrast(version, 'was', before))}</small>}
           </>
         )}
       </span>

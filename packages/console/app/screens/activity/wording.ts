@@ -1,8 +1,16 @@
 // Words an activity entry from the pillar's history, which knows more than an audit record or the pillar itself.
+import { describeMove } from '@colonnade/api-client/audit-sentences';
 import { verbOfVersion } from '@colonnade/value/changes';
-import { showName } from '@colonnade/value/json';
+import { MASK } from '../../lib/values.ts';
 
-type Told = { deed: string; object: string; place?: string; clock?: number; isMove?: boolean };
+type Told = {
+  deed: string;
+  object: string;
+  place?: string;
+  where?: string;
+  clock?: number;
+  isMove?: boolean;
+};
 /** `place` is the readable name of the version's scope. */
 type Placed = Parameters<typeof verbOfVersion>[0] & { name: string; place: string };
 
@@ -19,16 +27,14 @@ export function wordEntry(
 ): { deed: string; object: string; where: string } {
   const isFromPillar = entry.clock !== undefined;
   const deed = version && isFromPillar ? verbOfVersion(version, before) : entry.deed;
-  if (version?.op === 'move' && before && (isFromPillar || entry.isMove)) {
-    const name = showName(version.name);
-    const as = before.name === version.name ? '' : ` as ${name}`;
-    const where =
-      before.pillarenv === version.pillarenv
-        ? ` to ${name} in ${version.place}`
-        : ` from ${before.place} to ${version.place}${as}`;
-    return { deed, object: before.name, where };
-  }
-  // An audit record does not say which minion or environment a pillar belongs to, but the version does.
+  if (version?.op === 'move' && before && (isFromPillar || entry.isMove))
+    return { deed, ...describeMove(before, version) };
+  // An older audit record does not say which minion or environment a pillar belongs to, but the version does.
   const { place } = version ?? entry;
-  return { deed, object: entry.object, where: place ? ` in ${place}` : '' };
+  return { deed, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
+}
+
+/** Replaces the IDs of secret fields, so that every secret in the feed looks the same. */
+export function maskSealed(text: string): string {
+  return text.replaceAll(/!sealed [\da-f]+/gu, MASK);
 }

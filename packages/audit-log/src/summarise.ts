@@ -1,12 +1,17 @@
 import { unescape as unescapePath } from 'node:querystring';
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
-import type { ParsedEvent } from '@colonnade/audit-log';
 import {
   AUDIT_AUTHOR,
+  AUDIT_CAUSE,
+  AUDIT_COMMIT,
   AUDIT_DRY_RUN,
+  AUDIT_EMERGENCY,
+  AUDIT_ENVIRONMENT,
   AUDIT_MINION,
+  AUDIT_MOVE,
   AUDIT_PROPOSAL,
   AUDIT_REASON,
+  AUDIT_REPOSITORY,
   AUDIT_RESULT,
   AUDIT_REVEALED_CLOCK,
   AUDIT_REVEALED_FIELDS,
@@ -15,7 +20,9 @@ import {
   clipText,
   LIMITS,
 } from '@colonnade/contracts';
+import type { ParsedEvent } from './read-message.ts';
 
+const COMMIT_CHARS = 12;
 const FINISHED: ReadonlySet<string> = new Set(['ResponseComplete', 'Panic']);
 const WRITES: ReadonlySet<string> = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
 const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal']);
@@ -62,20 +69,41 @@ export function summarise(event: ParsedEvent): AuditEntry {
 
 /** Returns the annotations that say what a write did and why. */
 export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
+  const [repository, commit] = [textOf(annotations, AUDIT_REPOSITORY), textOf(annotations, AUDIT_COMMIT)];
+  const parts = [
+    repository && `repository: ${repository}`,
+    commit && `commit: ${commit.slice(0, COMMIT_CHARS)}`,
+    textOf(annotations, AUDIT_SUMMARY),
+  ];
   return {
-    summary: textOf(annotations, AUDIT_SUMMARY),
+    summary: parts.filter(Boolean).join(', '),
     reason: textOf(annotations, AUDIT_REASON),
     minion: textOf(annotations, AUDIT_MINION),
   };
 }
 
-/** Returns what became of a change, if its record says so. */
-export function outcomeOf(event: ParsedEvent): Pick<AuditEntry, 'outcome'> {
+/** Returns what became of a change, and the other facts that its record has. */
+export function outcomeOf(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
   const { annotations } = event;
   const [proposal, author] = [textOf(annotations, AUDIT_PROPOSAL), textOf(annotations, AUDIT_AUTHOR)];
   // Records from before 0.4.0 have no result, but the status still tells a proposal from a write.
   const result = textOf(annotations, AUDIT_RESULT) || (proposal && statusOf(event) === 202 ? 'proposed' : '');
-  return result === '' ? {} : { outcome: { result, proposal, author } };
+  return { ...(result !== '' && { outcome: { result, proposal, author } }), facts: factsOf(event) };
+}
+
+function factsOf({ annotations }: ParsedEvent): AuditEntry['facts'] {
+  const [environment, cause] = [textOf(annotations, AUDIT_ENVIRONMENT), textOf(annotations, AUDIT_CAUSE)];
+  const placeAt = ({ pillarenv, name }: Record<'pillarenv' | 'name', string>) => ({
+    pillarenv: textOf(annotations, pillarenv),
+    name: textOf(annotations, name),
+  });
+  const move = { from: placeAt(AUDIT_MOVE.from), to: placeAt(AUDIT_MOVE.to) };
+  return {
+    ...(environment !== '' && { environment }),
+    ...(move.to.name !== '' && { move }),
+    ...(textOf(annotations, AUDIT_EMERGENCY) === 'true' && { is_emergency: true }),
+    ...(cause !== '' && { cause }),
+  };
 }
 
 /** Returns the environments that a merge's record names. The list is not shortened further, because each one counts. */

@@ -1,0 +1,273 @@
+// Describes audit records in plain English, for the CLI and the console. This file also runs in the browser.
+import type { AuditEntry, ErrorReason } from '@colonnade/contracts';
+import { parseEnv } from '@colonnade/contracts/pillarenv';
+import { showName } from '@colonnade/value/json';
+
+type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status'> &
+  Partial<Pick<AuditEntry, 'namespace' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
+
+/** The parts of a sentence that follows the user's name. `where` and `rest` bring their own leading separator. */
+export type AuditSentence = { deed: string; object: string; where: string; rest: string };
+
+/** Everyday words for the API's verbs. */
+const VERBS = new Map([
+  ['update', 'change'],
+  ['patch', 'change'],
+  ['get', 'read'],
+  ['deletecollection', 'delete'],
+  ['restore', 'put back'],
+]);
+/** Past tenses that are not formed by simply adding "ed". */
+const PAST = new Map(
+  Object.entries({
+    read: 'read',
+    put: 'put',
+    make: 'made',
+    withdraw: 'withdrew',
+    run: 'ran',
+    send: 'sent',
+    begin: 'began',
+    enrol: 'enrolled',
+    plan: 'planned',
+    rewrap: 'rewrapped',
+  }),
+);
+/** Path segments that name an action on the object. */
+const ACTS = new Set([
+  ...['acknowledge', 'apply', 'approve', 'close', 'destroy', 'erase', 'export', 'finish', 'import', 'move'],
+  ...['plan', 'pull', 'purge', 'rename', 'replace', 'restore', 'reveal', 'rewrap', 'rotate', 'run', 'seal'],
+  ...['search', 'unseal'],
+]);
+/** Readable names for resources and subresources whose API names are not everyday words. */
+const NOUNS = new Map(
+  Object.entries({
+    audit: 'the audit log',
+    auditevents: 'audit records',
+    'dead-letters': 'dead letters',
+    diff: 'differences',
+    explain: 'pillars',
+    review: 'the review setting',
+    rule: 'membership rule',
+    'shared-files': 'shared files',
+    tasktemplates: 'task templates',
+    'with-defaults': 'defaults',
+  }),
+);
+/**
+ * Phrases for requests that the rules above would describe badly, keyed by verb and resource. `*` is replaced by the
+ * record's name.
+ */
+const PHRASES = new Map(
+  Object.entries({
+    'create inventories': 'send an inventory',
+    'create generations': 'begin a generation',
+    'create history/retention': 'remove old versions',
+    'deletecollection versions': 'remove old versions',
+    'create sign-in': 'sign in',
+    'create sign-in/device': 'begin a sign-in',
+    'delete sign-in': 'sign out',
+    'sign-in sign-ins': 'sign in',
+    'list sign-in': 'read the sign-in settings',
+    'create events': 'publish event *',
+    'create events/ack': 'acknowledge events',
+    'create events/next': 'fetch events',
+    'create events/retry-hooks': 'retry the hooks of event *',
+    'create hooks/run': 'run the hooks of *',
+    'get hooks/runs': 'list the hook runs',
+    'get generations/current': 'read the current generation',
+    'create identity/enrol': 'enrol',
+    'create identity/renew': 'renew an identity',
+    'create identity/token': 'fetch an identity token',
+    'get identity/minions/pillars': 'read the pillars of minion *',
+    'create keys/min-version': 'change the oldest usable version of key *',
+    'create keys/undestroy': 'cancel the destruction of key *',
+    'create masters/enrolments': 'create an enrollment for master *',
+    'create masters/tokens': 'create a token for master *',
+    'delete masters/tokens': 'delete a token of master *',
+    'list pillars/deleted': 'list deleted pillars',
+    'list pillars/for-target': 'list pillars',
+    'update pillars/outline': 'change *',
+    'create pillars/apply': 'apply the files',
+    'create pillars/pull': 'pull the files',
+    'get pillars/pull': 'pull the files',
+    'get pillars/plan': 'plan the files',
+    'create pillars/purge-history': 'purge the history of *',
+    'generate pillars/generated': 'generate values',
+    'create proposals/acknowledge': 'acknowledge emergency *',
+    'create services/dead-letters': 'replay dead letters of service *',
+    'delete services/dead-letters': 'discard dead letters of service *',
+    'create services/enrolments': 'create an enrollment for service *',
+    'delete services/enrolments': 'delete an enrollment of service *',
+    'create services/trusts': 'add a trust to service *',
+    'create services/webhook-secret': 'renew the webhook secret of service *',
+    'create shared-files': 'start sharing a file',
+    'create shared-files/open': 'open a shared file',
+    'update shared-files/pieces': 'send a piece of shared file *',
+    'create tasks/state': 'change the state of task *',
+    'create tasks/token': 'create a token for task *',
+    'create tokens/bootstrap': 'create the bootstrap token *',
+    'delete tokens/bootstrap': 'delete the bootstrap token *',
+  }),
+);
+
+/** Phrases for results that say more than the request does. */
+const CLOSINGS = new Map([
+  ['rejected', 'reject proposal *'],
+  ['withdrawn', 'withdraw proposal *'],
+]);
+/** Records that report on the log itself, by verb. Their error status doesn't mean that the action failed. */
+const REPORTS = new Map([
+  ['gap', 'recorded a gap in the audit log'],
+  ['suppress', 'counted refused requests without recording each one'],
+]);
+const CAUSES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
+  ['breaks_certificates', 'it would break a certificate'],
+  ['breaks_references', 'it would break a reference'],
+  ['breaks_schema', 'it would break a schema'],
+  ['in_use', 'it is still in use'],
+  ['needs_right', 'a permission is missing'],
+  ['outdated', 'the proposal is outdated'],
+]);
+/** A pillar's record names its collection, but gives only the type of any other target. */
+const TARGETS = new Map([
+  ['root', 'base'],
+  ['collection', 'a collection'],
+  ['minion', 'a minion'],
+  ['task', 'a task'],
+  ['task_tpl', 'a task template'],
+]);
+const WRITES = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
+
+/** Describes a record in one line, with the ID of its proposal. */
+export function tellAction(record: AuditAction): string {
+  const { deed, object, where, rest } = describeAction(record);
+  const { result, proposal = '' } = record.outcome ?? {};
+  const emergency = result === 'emergency' ? ' in an emergency' : '';
+  const id = proposal === '' || proposal === object ? '' : ` (proposal ${proposal})`;
+  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}`;
+}
+
+/** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */
+export function describeAction(found: AuditAction): AuditSentence {
+  const record = withoutProposalId(found);
+  const { name, uri, resource, notes, facts } = record;
+  const report = REPORTS.get(record.verb);
+  if (report !== undefined) return { deed: report, object: '', where: '', rest: name && ` (${name})` };
+  const phrase = phraseOf(record);
+  const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
+  const deed = [tellVerb(verb, record), ...words].join(' ');
+  const summary = resource === 'review' ? '' : (notes?.summary ?? '');
+  // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
+  const detail = summary && (phrase === actOf(record) ? ` ${summary}` : ` (${summary})`);
+  const rest = `${detail}${tellObstacle(record)}`;
+  if (facts?.move !== undefined) return { deed, ...describeMove(facts.move.from, facts.move.to), rest };
+  const object = phrase.endsWith('*') ? (resource === '' ? uri : name) : '';
+  const place = placeOf(record);
+  return { deed, object, where: place && ` in ${place}`, rest };
+}
+
+type Place = { name: string; pillarenv: string };
+
+/** Names both ends of a move or a rename: "motd", " from db to web". */
+export function describeMove(from: Place, to: Place): Pick<AuditSentence, 'object' | 'where'> {
+  const [name, scope] = [showName(to.name), nameScope(to.pillarenv)];
+  if (from.pillarenv === to.pillarenv) return { object: from.name, where: ` to ${name} in ${scope}` };
+  const as = from.name === to.name ? '' : ` as ${name}`;
+  return { object: from.name, where: ` from ${nameScope(from.pillarenv)} to ${scope}${as}` };
+}
+
+/** Shortens a pillarenv to the ID of its collection or minion. */
+export function nameScope(pillarenv: string): string {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'collection') return env.collectionId;
+  return env.kind === 'minion' ? env.minionId : pillarenv;
+}
+
+/** The record of a proposed creation has the proposal's ID where the new object's would be. */
+export function withoutProposalId<T extends AuditAction & { uid?: string }>(record: T): T {
+  const { name, uid = '', outcome } = record;
+  if (outcome?.result !== 'proposed') return record;
+  const own = (id: string) => (id === outcome.proposal ? '' : id);
+  return { ...record, name: own(name), uid: own(uid) };
+}
+
+function placeOf({ resource, namespace = '', notes, facts }: AuditAction): string {
+  if (resource.split('/')[0] !== 'pillars') return namespace;
+  if (facts?.environment !== undefined) return `environment ${facts.environment}`;
+  return notes?.minion || (TARGETS.get(namespace) ?? nameScope(namespace));
+}
+
+/** Says why the action didn't happen. */
+function tellObstacle({ status, reason = '', outcome, facts }: AuditAction): string {
+  if (outcome?.result === 'held') return ', which needs approval';
+  if (status < 400) return '';
+  const emergency = facts?.is_emergency ? ' in an emergency' : '';
+  const cause = CAUSES.get(facts?.cause ?? '') ?? (status === 403 ? '' : reason.replaceAll('_', ' '));
+  return `${emergency}${cause && `: ${cause}`}`;
+}
+
+/** Says whether the action happened. */
+function tellVerb(verb: string, record: AuditAction): string {
+  const { kind, resource, status, uri, outcome } = record;
+  if (kind === 'refused') return `was not allowed to ${verb}`;
+  if (outcome?.result === 'held') return `tried to ${verb}`;
+  if (kind === 'failed' || status >= 400) return `failed to ${verb}`;
+  if (status === 0) return `asked to ${verb}`;
+  // A write over HTTP counts as a read only if it was a dry run.
+  if (kind === 'read' && WRITES.has(record.verb) && uri.startsWith('/'))
+    return `previewed a request to ${verb}`;
+  if (outcome?.result === 'proposed') return `proposed to ${verb}`;
+  if (outcome?.result !== 'applied') return pastOf(verb);
+  return resource.startsWith('proposals')
+    ? `applied ${outcome.author}'s`
+    : `applied ${outcome.author}'s proposal to ${verb}`;
+}
+
+/** Returns the action in its base form, as it would follow "failed to". */
+function phraseOf(record: AuditAction): string {
+  const { verb, name, kind, notes, outcome, facts } = record;
+  const { from, to } = facts?.move ?? {};
+  if (from && to) return from.pillarenv === to.pillarenv ? 'rename *' : 'move *';
+  const closing = CLOSINGS.get(outcome?.result ?? '');
+  if (closing !== undefined) return closing;
+  if (record.resource === 'review' && notes?.summary)
+    return notes.summary === 'enabled' ? 'enable reviews' : 'disable reviews';
+  const [resource = '', part] = record.resource.split('/');
+  // An import's record includes the minion's name. For a direct request, the name is at most the last path segment.
+  if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
+    return `${actOf(record)} the inventory of *`;
+  // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.
+  const phrase = PHRASES.get(`${verb === `key.${part}` ? 'create' : verb} ${record.resource}`);
+  if (phrase !== undefined) return phrase;
+  const act = actOf(record);
+  if (resource === '') return `${act} *`;
+  const owned = part === undefined || ACTS.has(part) || part === verb ? '' : `the ${nounOf(part)} of `;
+  if (name !== '') return `${act} ${owned}${resource === 'pillars' ? '' : `${singular(nounOf(resource))} `}*`;
+  if (kind === 'change' && notes?.summary && part !== undefined) return act;
+  return `${act} ${owned}${act === 'create' ? withArticle(singular(nounOf(resource))) : nounOf(resource)}`;
+}
+
+function actOf({ verb, resource, status }: AuditAction): string {
+  const [, part = ''] = resource.split('/');
+  // crypto-kms puts the kind of object before its verbs: `key.rotate`.
+  const asked = status === 201 ? 'create' : (verb.split('.').at(-1) ?? verb);
+  const isAct = ACTS.has(part) && !(part === 'rewrap' && verb === 'get');
+  const word = isAct ? part : asked;
+  return VERBS.get(word) ?? word;
+}
+
+function pastOf(verb: string): string {
+  return PAST.get(verb) ?? `${verb.replace(/e$/u, '').replace(/(?<![aeiou])y$/u, 'i')}ed`;
+}
+
+function nounOf(word: string): string {
+  return NOUNS.get(word) ?? word;
+}
+
+function singular(noun: string): string {
+  return noun.replace(/ies$/u, 'y').replace(/(?<=ss)es$|(?<!s)s$/u, '');
+}
+
+function withArticle(noun: string): string {
+  return `${/^[aeiou]/u.test(noun) ? 'an' : 'a'} ${noun}`;
+}
