@@ -213,7 +213,10 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
 
   test('a second person reads the effects, approves and applies; the history names both', async () => {
     const line = 'pillar set ntp --root --value new.example';
-    assert.match(await run('author', line, 5), /held by the protection prod/u);
+    assert.match(
+      await run('author', line, 5),
+      /held by the protection prod\. Nothing was written\n {2}to do: propose .*--reason\n/u,
+    );
     await run('author', `${line} --propose`, 2);
     const id = idIn(await run('author', `${line} --propose --reason 'New time servers'`, 9));
     assert.match(await run('author', `proposal apply ${id}`, 5), /needs 1 approval, and has 0/u);

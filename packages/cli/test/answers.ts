@@ -96,6 +96,9 @@ export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
       await say('pillar move via --minion edge-a --to-minion edge-b'),
       /^Moved via from minion edge-a to minion edge-b, for 2 minions/u,
     );
+    await waitFor('the audit record of the move', async () =>
+      /200 +moved via from edge-a to edge-b$/mu.test(await say('audit list --name via --kind change')),
+    );
     await world().stack.addMaster('spare');
     await writeEstate(world().stack.api).minion('spare', 'edge-b', []);
     assert.match(

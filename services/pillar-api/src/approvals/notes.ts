@@ -108,7 +108,9 @@ export async function notesOnProtection(
     );
   if (approvals === approvers.length)
     notes.push(
-      'The protection requires approval from every approver, so a proposal made by an approver or by CI can never be applied.',
+      approvers.length === 1
+        ? `${approvers[0]} is the only approver, so a proposal made by ${approvers[0]} or by CI can never be applied. Add a second approver.`
+        : 'The protection requires approval from every approver, so a proposal made by an approver or by CI can never be applied.',
     );
   return notes;
 }

@@ -12,7 +12,7 @@ import { mayStillWrite } from '../approvals/standing.ts';
 import { closeReplaced } from '../approvals/upkeep.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
-import { annotate } from '../estate/reasons.ts';
+import { annotate, summarise } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
 import { addExistingMisfits } from '../git/existing-misfits.ts';
 import { type PlanParts, planFiles } from '../git/plan.ts';
@@ -94,6 +94,7 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
             onApplied: (applied) => closeReplaced(parts, applied),
           }),
         );
+        if (report.changes.length === 0 && report.changes_more === 0) summarise('no changes');
         return { body: report };
       },
     ),
