@@ -120,7 +120,7 @@ test('an audit record is described in plain words', () => {
 });
 
 test('a write that did not simply happen is not described as a change', () => {
-  const outcome = (result: string) => ({ outcome: { result, proposal: 'N', author: 'ann' } });
+  const outcome = (result: string) => ({ outcome: { result, proposal: 'P', author: 'ann' } });
   const put = 'PUT /pillars/:pid/outline';
   assert.equal(tell(put, { status: 202, ...outcome('proposed') }), 'proposed to change N');
   assert.equal(tell(put, { kind: 'failed', ...outcome('held') }), 'tried to change N, which needs approval');
