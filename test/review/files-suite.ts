@@ -243,10 +243,14 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await run('plan estate --check', 8), /drift: .*db_url .*colonnade pull/u);
     await run('pull estate');
     await run('pillar seal db_url --collection web --yes');
-    await run('pull estate');
+    assert.match(await run('pull estate', 5), /if you only sealed values .* add --yes/u);
+    await run('pull estate --yes');
     assert.match(textOf(WEB), /db_url: !secret/u);
     commit('Seal the URL');
     await run('apply estate');
+    edit(WEB, 'db_url: !secret', 'db_url: typed');
+    await run('pull estate --yes', 5);
+    undo();
     await run('pillar delete db_url --collection web --yes');
     await run('pull estate');
     commit('Drop the URL');

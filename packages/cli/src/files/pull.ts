@@ -14,7 +14,7 @@ import { fromPlain, valueToYaml } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { download } from './download.ts';
 import { readCommit, readWorkingTree, writeTexts } from './folder.ts';
 import { findChanged } from './git.ts';
@@ -63,7 +63,13 @@ export const pullCommand = defineCommand({
     });
     if (pulled.problems.length > 0) return await refuse(pulled.problems);
     if (files.scopes.size > 0)
-      await guardEdits(session, folder, repository, { texts, pulled: pulled.texts }, options.yes);
+      await guardEdits(
+        session,
+        folder,
+        repository,
+        { texts, pulled: pulled.texts, hasDrifted: head.drifted === true },
+        options.yes,
+      );
     const isPartial = await ownsPart(session, repository);
     if (isPartial !== existsSync(path.join(folder, PARTIAL_FILE)))
       pulled.texts.set(PARTIAL_FILE, isPartial ? PARTIAL_TEXT : undefined);
@@ -126,6 +132,13 @@ async function refuseSuspects(
   return true;
 }
 
+/** The files before and after a pull, and whether the estate has changed by hand since the previous one. */
+type Pull = {
+  texts: ReadonlyMap<string, string>;
+  pulled: ReadonlyMap<string, string | undefined>;
+  hasDrifted: boolean;
+};
+
 /**
  * Protects edits that haven't been applied yet, which a pull would otherwise overwrite.
  * @throws ColonnadeError `conflict` | `misconfigured`
@@ -134,7 +147,7 @@ async function guardEdits(
   session: Session,
   folder: string,
   repository: string | undefined,
-  { texts, pulled }: { texts: ReadonlyMap<string, string>; pulled: ReadonlyMap<string, string | undefined> },
+  { texts, pulled, hasDrifted }: Pull,
   yes: boolean,
 ) {
   const changed = [...pulled.keys()].filter((file) => file !== SETTINGS_FILE);
@@ -158,10 +171,19 @@ async function guardEdits(
   const atRisk = [...new Set(changed).intersection(new Set(edited))];
   if (atRisk.length === 0) return;
   const committed = (await readCommit(folder, applied.commit)).texts;
-  const differing = atRisk.filter((file) =>
-    undoesEdits(file, [committed.get(file), texts.get(file), pulled.get(file)]),
-  );
+  const versionsOf = (file: string) => [committed.get(file), texts.get(file), pulled.get(file)] as const;
+  const differing = atRisk.filter((file) => undoesEdits(file, versionsOf(file)));
   if (differing.length === 0) return;
+  // Sealing purges the plain value, so only the user can tell whether it came from an earlier pull or from an edit.
+  const mayBeSealed =
+    hasDrifted &&
+    seenIn(committed) !== seenIn(texts) &&
+    !differing.some((file) => undoesEdits(file, versionsOf(file), { exceptSealed: true }));
+  if (mayBeSealed && (yes || canAsk()))
+    return await confirm(
+      `replace plain values in ${nameFiles(differing)} that are now secrets, and lose any edits to them`,
+      yes,
+    );
   const steps = [
     'git stash --include-untracked    # if you have changes that are not committed',
     `git switch --create drift ${applied.commit}`,
@@ -171,7 +193,12 @@ async function guardEdits(
     'git stash pop                    # if you had such changes',
   ];
   const why = `the pull would overwrite changes made to ${nameFiles(differing)} since the last apply, by an edit or an earlier pull. Pull at the applied commit, then merge:`;
+  if (mayBeSealed) steps.push('Or, if you only sealed values that an earlier pull wrote, add --yes.');
   throw new ColonnadeError('conflict', [why, ...steps].join('\n  '));
+}
+
+function seenIn(texts: ReadonlyMap<string, string>): number | undefined {
+  return readEstateFolder(new Map([[SETTINGS_FILE, texts.get(SETTINGS_FILE) ?? '']])).settings?.seen;
 }
 
 function nameFiles(files: readonly string[]): string {

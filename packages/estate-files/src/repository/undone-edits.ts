@@ -8,21 +8,25 @@ type Versions<T> = readonly [applied: T | undefined, current: T | undefined, pul
 /**
  * Whether a pull would overwrite something that has changed in a file since the last apply. Changes that the estate
  * already has, such as those of an earlier pull, are not overwritten.
+ * @param options.exceptSealed ignores a new plain value that is now a secret, which an earlier pull may have written
  */
-export function undoesEdits(file: string, [applied, current, pulled]: Versions<string>): boolean {
+export function undoesEdits(
+  file: string,
+  [applied, current, pulled]: Versions<string>,
+  { exceptSealed = false } = {},
+): boolean {
   const read = (text: string | undefined) =>
     text === undefined ? undefined : (readFile(file, text, { problems: [], notes: [] })?.content ?? null);
-  return undoes([read(applied), read(current), read(pulled)]);
+  return undoes([read(applied), read(current), read(pulled)], exceptSealed);
 }
 
-function undoes([applied, current, pulled]: Versions<Value>): boolean {
+function undoes([applied, current, pulled]: Versions<Value>, exceptSealed: boolean): boolean {
   if (isSame(applied, current) || isSame(current, pulled)) return false;
   if (current === undefined || pulled === undefined) return true;
-  // A plain value that has been sealed belongs in the files only as its marker.
-  if (typeof current !== 'object') return tagOf(pulled) !== '!secret' && tagOf(pulled) !== '!sealed';
+  if (typeof current !== 'object') return !(exceptSealed && isSealed(pulled) && !isMarker(applied ?? null));
   if (Array.isArray(current) && Array.isArray(pulled) && current.length === pulled.length)
     return current.some((item, i) =>
-      undoes([Array.isArray(applied) ? applied[i] : undefined, item, pulled[i]]),
+      undoes([Array.isArray(applied) ? applied[i] : undefined, item, pulled[i]], exceptSealed),
     );
   const [before = new Map<string, Value>(), now, after] = [applied, current, pulled].map((one) =>
     membersOf(one),
@@ -30,8 +34,12 @@ function undoes([applied, current, pulled]: Versions<Value>): boolean {
   if (now === undefined || after === undefined) return true;
   if (isReordered(now, before) && isReordered(now, after)) return true;
   return [...new Set([...now.keys(), ...after.keys()])].some((key) =>
-    undoes([before.get(key), now.get(key), after.get(key)]),
+    undoes([before.get(key), now.get(key), after.get(key)], exceptSealed),
   );
+}
+
+function isSealed(value: Value): boolean {
+  return tagOf(value) === '!secret' || tagOf(value) === '!sealed';
 }
 
 function isSame(a: Value | undefined, b: Value | undefined): boolean {
