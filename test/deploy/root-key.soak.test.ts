@@ -43,7 +43,8 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     site = await startSite();
     ({ operator } = site);
     [a, b] = site.hosts.all;
-    await site.describeAs({ hosts: [a.address], url: undefined });
+    const settings = { 'crypto-kms': { KMS_ROOT_KEY_CHECK_S: '3' } };
+    await site.describeAs({ hosts: [a.address], url: undefined, settings });
     await operator.run('colonnade deploy apply');
     await operator.run('printf first | colonnade pillar create password --root --secret');
   });
@@ -55,11 +56,17 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted/u);
   });
 
-  test('doctor warns about a key that 0.3.0 bound to PCR 7, until apply binds it again', async () => {
+  test('doctor warns about a key that 0.3.0 bound to PCR 7, and health names a lost TPM', async () => {
     await a.sh(`set -e; cd /etc/colonnade/credentials; file=$(ls); key=$(systemd-creds decrypt $file -)
 printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $file`);
     await untilSays('colonnade doctor', /^WARN +root key on .* bound to PCR 7, .*--recovery-key/mu);
+    assert.doesNotMatch((await operator.attempt('colonnade health')).stdout, /root key/u);
+    await giveTpm(a);
+    // End the check's 15-minute sleep.
+    await a.sh('kill $(pgrep -P $(systemctl show --value -p MainPID colonnade-tpm-check))');
+    await untilSays('colonnade health', /can no longer decrypt its root key.*the TPM cannot decrypt/su);
     await operator.run(APPLY);
+    await untilSays('colonnade health | grep -c "root key"', /^0$/mu);
     await untilSays('colonnade doctor', /^ok +root key on .* the TPM can decrypt it/mu);
   });
 

@@ -37,7 +37,7 @@ echo ${btoa(MANAGER)} | base64 -d >${TPM}/manager.cjs
 cd /etc/systemd
 printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >system/swtpm.service
 printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM}/manager.cjs\\n' >system/tpm-manager.service
-printf '[Manager]\\nManagerEnvironment=${tpmVariable(FRONT)}\\n' >system.conf
+printf '[Manager]\\nManagerEnvironment=${tpmVariable(FRONT)}\\nDefaultEnvironment=${tpmVariable(FRONT)}\\n' >system.conf
 systemctl daemon-reload; systemctl start swtpm tpm-manager
 grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(FRONT)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
   const sockets = [TPM, FRONT].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);

@@ -12,6 +12,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { writeManifest } from '../src/backup/manifest.ts';
 import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
 import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
+import { rootKeySettings, TPM_FAULT_FILE, tpmFileOf } from '../src/config/root-key.ts';
 import { serviceFiles } from '../src/config/services.ts';
 import { examinePlainKeys } from '../src/doctor.ts';
 import { runtimeOf } from '../src/hosts/install.ts';
@@ -245,6 +246,20 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.match(detail, /bound to PCR 7, .*--recovery-key/u);
     assert.equal(judgeTpmBinding([boundTo(22)]).warning, undefined);
     assert.equal(judgeTpmBinding([boundTo(7)], ['7']).warning, undefined);
+  });
+
+  test("a fault of the TPM fails crypto-kms's regular check, but not its start", async (t) => {
+    const { at, recovery, open, sh } = await prepare(t);
+    const site = open({ ...SYSTEMD, root_key: { recovery, tpm: true } }, 'recovery');
+    protect(site);
+    const command = String(rootKeySettings(site).KMS_ROOT_KEY_COMMAND).replace(TPM_FAULT_FILE, 'fault');
+    const start = () => sh(`CREDENTIALS_DIRECTORY=.; ${command}`);
+    const check = () => sh(`CREDENTIALS_DIRECTORY=.; RETRY_EXIT_CODE=75; ${command}`);
+    writeFileSync(at(tpmFileOf(site, 'root-key')), 'key');
+    assert.equal(await check(), 'key');
+    writeFileSync(at('fault'), 'no TPM');
+    await assert.rejects(check(), { code: 75, stdout: '', stderr: 'no TPM' });
+    assert.equal(await start(), 'key');
   });
 
   test('tpm.conf finds the credential without %d, which systemd 250 lacks', async (t) => {

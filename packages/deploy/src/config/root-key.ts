@@ -11,6 +11,12 @@ import { type Files, quote } from '../text.ts';
  */
 export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
 
+/** Exists only while the regular check of the TPM is failing, and holds the cause. */
+export const TPM_FAULT_FILE = '/run/colonnade-tpm-check/fault';
+
+/** crypto-kms sets RETRY_EXIT_CODE only for its regular checks, so a reported fault never keeps it from starting. */
+const REPORT_TPM_FAULT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAULT_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
+
 const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;
 
 /** The setting for the command that decrypts a protected key. */
@@ -38,7 +44,8 @@ export function rootKeySettings(site: Installation): Record<string, string | { t
 
 function commandOf(site: Installation, name: RootKeyName): string {
   const unwrap = site.description.root_key?.unwrap;
-  if (unwrap === undefined) return `cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
+  if (unwrap === undefined)
+    return `${REPORT_TPM_FAULT}; cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
   // Every runtime starts a service in the folder of its release.
   return `base64 -d ${configDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES}" sh -c ${quote(unwrap)}`;
 }

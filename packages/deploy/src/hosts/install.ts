@@ -6,7 +6,7 @@ import { type Installation, type Instance, nameOf, stateDir } from '../installat
 import { CONFIG_ROOT, configDir, PARTS, type Part } from '../parts.ts';
 import { compose } from '../runtimes/compose.ts';
 import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
-import { systemd } from '../runtimes/systemd.ts';
+import { systemd, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
 import { briefLog, digest, type Files, messageOf } from '../text.ts';
 import type { Installed } from './installed.ts';
@@ -121,7 +121,7 @@ export async function uninstall(site: Installation, instance: Instance): Promise
   const { part, host, copy } = instance;
   const name = nameOf(instance);
   const doomed = [
-    ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR] : []),
+    ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
     ...(copy === undefined ? [configDir(part)] : []),
     `${STARTED}/${name}`,
   ];

@@ -1,7 +1,7 @@
 // Sets up and verifies a protected root key on the hosts.
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
-import { commandSettingOf, TPM_DIR, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
+import { commandSettingOf, TPM_DIR, TPM_FAULT_FILE, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
 import { serviceFiles } from '../config/services.ts';
 import { runTrial } from '../hosts/install.ts';
 import { markNewHosts } from '../hosts/prepare.ts';
@@ -45,7 +45,8 @@ export async function proveRootKeys(site: Installation, release: Release): Promi
 async function giveToTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
   const pcrs = site.description.root_key?.pcrs?.join('+') ?? '';
   for (const name of rootKeysInUse(site)) {
-    const script = `sh ${folder}/${RECIPES}/tpm.sh ${TPM_DIR}/${tpmFileOf(site, name)} ${pcrs}`;
+    const script = `sh ${folder}/${RECIPES}/tpm.sh ${TPM_DIR}/${tpmFileOf(site, name)} ${pcrs}
+rm -f ${TPM_FAULT_FILE}`;
     await runOn(site, host, script, openRootKey(site, name));
   }
 }

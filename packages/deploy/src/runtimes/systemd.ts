@@ -1,5 +1,6 @@
+import path from 'node:path';
 import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
-import { TPM_DIR, tpmFilesOf } from '../config/root-key.ts';
+import { TPM_DIR, TPM_FAULT_FILE, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
 import {
   accountOf,
   type Installation,
@@ -14,6 +15,9 @@ import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
 const unitOf = (name: string) => `colonnade-${name}.service`;
 const fileOf = (name: string) => `/etc/systemd/system/${unitOf(name)}`;
+
+const TPM_CHECK = 'tpm-check';
+export const TPM_CHECK_FILE = fileOf(TPM_CHECK);
 
 const TRIAL_UNIT = 'colonnade-trial.service';
 /** Appended to a part's unit. If a setting appears twice, the later line wins. */
@@ -38,8 +42,11 @@ export function systemd(site: Installation, host: string): Runtime {
   return {
     files(process, code) {
       const { part } = process;
+      const own = unit(site, { ...process, host }, user(part), isService(part) ? code : '/');
+      const hasTpm = part === 'crypto-kms' && site.description.root_key?.tpm;
       return {
-        [fileOf(nameOf(process))]: unit(site, { ...process, host }, user(part), isService(part) ? code : '/'),
+        [fileOf(nameOf(process))]: hasTpm ? `${own}\n[Unit]\nWants=${unitOf(TPM_CHECK)}\n` : own,
+        ...(hasTpm && { [TPM_CHECK_FILE]: tpmCheckUnit(site) }),
         [`/etc/sysusers.d/${user(part)}.conf`]: `${account(part)}\n`,
       };
     },
@@ -70,6 +77,29 @@ function devicesOf(site: Installation, part: Part): string {
   if (part !== 'crypto-kms' || allowed.length === 0) return 'PrivateDevices=yes';
   const loads = tpmFilesOf(site).map((file) => `LoadCredentialEncrypted=${file}:${TPM_DIR}/${file}`);
   return ['DevicePolicy=closed', ...allowed.map((device) => `DeviceAllow=${device} rw`), ...loads].join('\n');
+}
+
+/** Only root can decrypt a credential, so this unit tests the TPM and leaves any fault for crypto-kms to report. */
+function tpmCheckUnit(site: Installation): string {
+  const decrypt = `systemd-creds decrypt ${TPM_DIR}/${tpmFileOf(site, 'root-key')} - 2>&1 >/dev/null`;
+  const report = `echo "the TPM cannot decrypt the root key: $$errors" >${TPM_FAULT_FILE}`;
+  return `[Unit]
+Description=Colonnade: regular check of the TPM
+PartOf=${unitOf('crypto-kms')}
+StopWhenUnneeded=yes
+
+[Service]
+ExecStart=/bin/sh -c 'while :; do sleep 900; if errors=$$(${decrypt}); then rm -f ${TPM_FAULT_FILE}; else ${report}; fi; done'
+Restart=always
+RestartSec=2
+RuntimeDirectory=${path.posix.basename(path.posix.dirname(TPM_FAULT_FILE))}
+LimitCORE=0
+MemorySwapMax=0
+NoNewPrivileges=yes
+ProtectHome=yes
+ProtectSystem=full
+RestrictAddressFamilies=AF_UNIX AF_NETLINK
+`;
 }
 
 function unit(site: Installation, instance: Instance, user: string, workdir: string): string {
