@@ -62,7 +62,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const plan = await adopt(0, ...saltBox.from, ...key, '--dry-run');
     assert.match(plan, /pillars: 18 new/u);
     assert.match(plan, /left out: pillar minion_id:gone;master:m1 motd \(\w{24}\): its minion was deleted/u);
-    assert.match(plan, /memberships are fixed/u);
+    assert.match(plan, /memberships are a snapshot/u);
     assert.match(await adopt(2, ...saltBox.from, ...key), /add --yes/u);
     assert.equal(await clock(), empty);
 

@@ -4,11 +4,17 @@ import type { Ledger } from './ledger.ts';
 
 /**
  * An adopted collection. `branch` lists the collection IDs from the root down to this one, and `members` holds minion
- * IDs.
+ * IDs. `isSkipped` means that its query or an ancestor's was not run, so its members in Salt.Box are unknown.
  */
-type Node = { title: string; branch: readonly string[]; members: ReadonlySet<string> };
+type Node = { title: string; branch: readonly string[]; members: ReadonlySet<string>; isSkipped: boolean };
 /** Collections by ID. Parents come before their children, and older siblings before younger ones. */
 export type Tree = ReadonlyMap<string, Node>;
+
+/** The estate's current memberships by `MASTER/ID`, and the parent of each of its collections. */
+export type Fleet = {
+  memberships: ReadonlyMap<string, readonly string[]>;
+  parents: ReadonlyMap<string, string | null>;
+};
 
 export type Member = SaltBoxMinion & { collections: readonly string[] };
 
@@ -28,12 +34,13 @@ export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefi
     const fields = { id, name: title, parent_id: parentId || null, ...(owner && { owner }) };
     if (!ledger.admit(originOf(collection), fields)) return;
     const members = parent.members.intersection(matchesOf(ledger, collection));
-    const node = { title, branch: [...parent.branch, id], members };
+    const isSkipped = parent.isSkipped || 'skipped' in collection.matches;
+    const node = { title, branch: [...parent.branch, id], members, isSkipped };
     tree.set(id, node);
     for (const child of children.get(id) ?? []) visit(child, node);
   };
   const everyone = new Set(source.minions.map(({ id }) => id));
-  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone });
+  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone, isSkipped: false });
   for (const one of unseen) ledger.omit(originOf(one), 'misfit', 'its parent is missing or not adopted');
   return tree;
 }
@@ -41,7 +48,9 @@ export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefi
 function matchesOf(ledger: Ledger, { id, title, matches }: SaltBoxCollection): ReadonlySet<string> {
   if ('minions' in matches) return matches.minions;
   const what = `the collection "${title}" (${id}) and those below it get no members`;
-  ledger.warnings.add(`${what}: ${matches.skipped}. Add them with "colonnade minion add"`);
+  ledger.warnings.add(
+    `${what}: ${matches.skipped}. Add the minions with "colonnade minion add"; existing members are kept`,
+  );
   return new Set();
 }
 
@@ -49,23 +58,42 @@ function matchesOf(ledger: Ledger, { id, title, matches }: SaltBoxCollection): R
  * Plans the accepted masters and their minions.
  * @returns the adopted minions, by ID
  */
-export function planMinions(ledger: Ledger, source: SaltBox, tree: Tree): ReadonlyMap<string, Member> {
+export function planMinions(
+  ledger: Ledger,
+  source: SaltBox,
+  tree: Tree,
+  fleet: Fleet | undefined,
+): ReadonlyMap<string, Member> {
   const masters = new Set<string>();
   for (const { name, status } of source.masters) {
     const origin = { kind: 'master', id: name, name } as const;
     if (status !== 'accepted') ledger.omit(origin, 'unused', 'it is not accepted');
     else if (ledger.admit(origin, { id: name })) masters.add(name);
   }
+  const isSkipped = (id: string | null | undefined): boolean =>
+    typeof id === 'string' && (tree.get(id)?.isSkipped ?? isSkipped(fleet?.parents.get(id)));
   const adopted = new Map<string, Member>();
   for (const minion of source.minions) {
     const { id, master, name } = minion;
     const origin = { kind: 'minion', id, name: `${master}/${name}` } as const;
-    const collections = findDeepest(tree, id);
+    const current = fleet?.memberships.get(origin.name) ?? [];
+    const collections = keepMemberships(findDeepest(tree, id), current, isSkipped);
     if (!masters.has(master)) ledger.omit(origin, 'unused', 'its master is not adopted');
     else if (ledger.admit(origin, { master, id: name, collections }))
       adopted.set(id, { ...minion, collections });
   }
   return adopted;
+}
+
+/** Adds the current memberships that must stay. Each keeps its distance from the end, because later ones win. */
+function keepMemberships(
+  matched: readonly string[],
+  current: readonly string[],
+  mustStay: (id: string) => boolean,
+): string[] {
+  const reversed = matched.toReversed();
+  for (const [index, id] of current.toReversed().entries()) if (mustStay(id)) reversed.splice(index, 0, id);
+  return reversed.reverse();
 }
 
 /**

@@ -9,6 +9,7 @@ import { readPlace } from '../host/store-place.ts';
 import { upload } from '../resources/import.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
+import type { Fleet } from './fleet.ts';
 import type { Entry } from './ledger.ts';
 import type { AdoptChoices } from './options.ts';
 import { placeOf } from './pillars.ts';
@@ -83,7 +84,17 @@ async function readEstate(api: Api, { collections }: SaltBox): Promise<PlanInput
       if (one.is_secret) secretTimes.set(placeOf(one), Date.parse(one.updated_at));
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);
-  return { owner: root?.owner, secretTimes };
+  const hasSkipped = collections.some(({ matches }) => 'skipped' in matches);
+  return { owner: root?.owner, secretTimes, fleet: hasSkipped ? await readFleet(api) : undefined };
+}
+
+async function readFleet(api: Api): Promise<Fleet> {
+  const minions = await api.readAll('GET /minions', {});
+  const collections = await api.readAll('GET /collections', {});
+  return {
+    memberships: new Map(minions.map((one) => [`${one.master}/${one.id}`, one.collections])),
+    parents: new Map(collections.map((one) => [one.id, one.parent_id])),
+  };
 }
 
 /** Builds a plan and checks it with a dry run. If pillar-api refuses any records, plans again with those as misfits. */

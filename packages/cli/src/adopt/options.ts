@@ -12,7 +12,7 @@ export const ADOPT_OPTIONS = {
     help: 'skip documents that do not fit; with --store, the source must not be the estate’s own collection',
   },
   'dry-run': { help: 'show the plan and change nothing' },
-  confirm: { value: 'WORD', help: 'apply only the plan for which --dry-run printed this word' },
+  confirm: { value: 'DIGEST', help: 'apply only the plan with this digest, from --dry-run' },
   ...YES_OPTION,
   store: { value: 'URL', help: 'instead of --from: the estate to write to, mongodb://host:port/database' },
   by: { value: 'USER', help: 'required with --store: the user to record for documents that have no creator' },

@@ -71,7 +71,7 @@ export function planPillars(
     const isSecret = pillar.isSecret || wasEncrypted;
     const secretMs = secretTimes.get(placeOf(pillar));
     if (secretMs !== undefined && modifiedMs <= secretMs)
-      return { verdict: 'kept', why: "Salt.Box has not changed it since the estate's secret was written" };
+      return { verdict: 'kept', why: 'unchanged in Salt.Box since it was last written here' };
     // With `replace_secrets`, the import would let a plain value replace secret fields.
     if (secretMs !== undefined && !isSecret)
       return misfit(

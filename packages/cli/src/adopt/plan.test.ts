@@ -71,6 +71,26 @@ test('a skipped query leaves its branch without members', () => {
   assert.match(String(plan.warnings), /"A".*no members: why/u);
 });
 
+test('a later run keeps the members of a skipped branch, in their order', () => {
+  const skipped = { ...collection('a', 'root'), matches: { skipped: 'why' } };
+  const collections = [
+    collection('root', '', '1'),
+    skipped,
+    collection('child', 'a'),
+    collection('b', 'root', '1'),
+  ];
+  const parents = new Map([
+    ['own', 'child'],
+    ['elsewhere', 'root'],
+  ]);
+  const after = (...current: string[]) => {
+    const fleet = { memberships: new Map([['m/web-1', current]]), parents };
+    return records(planSaltBox(estate({ collections }), { fleet }), 'minion').map((one) => one.collections);
+  };
+  assert.deepEqual(after('child', 'b', 'a'), [['child', 'b', 'a'], []]);
+  assert.deepEqual(after('elsewhere', 'root', 'own'), [['b', 'own'], []]);
+});
+
 test('orphaned, circular and too deeply nested collections are misfits', () => {
   const chain = Array.from({ length: LIMITS.collectionDepth + 1 }, (_, i) =>
     collection(`c${i}`, i === 0 ? '' : `c${i - 1}`),

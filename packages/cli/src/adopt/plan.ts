@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { ColonnadeError, LIMITS, quantity } from '@colonnade/contracts';
 import type { SaltBox } from '@colonnade/estate-store/salt-box';
-import { planMinions, planTree, warnOfOrderConflicts } from './fleet.ts';
+import { type Fleet, planMinions, planTree, warnOfOrderConflicts } from './fleet.ts';
 import { createLedger, type Entry, type Finding, type Origin, type Verdict } from './ledger.ts';
 import { findMainAuthor, planPillars, type SecretTimes } from './pillars.ts';
 import { planTasks, planTemplates } from './tasks.ts';
@@ -22,6 +22,8 @@ export type PlanInputs = {
   /** The owner of the tree, if an earlier run created it. */
   owner?: string | undefined;
   secretTimes?: SecretTimes;
+  /** Needed only if a collection's query is skipped. */
+  fleet?: Fleet | undefined;
   /** The records that pillar-api refused in a dry run. Anything that depends on them is left out too. */
   refused?: readonly (Origin & { why: string })[];
 };
@@ -34,7 +36,7 @@ export function planSaltBox(source: SaltBox, circumstances: PlanInputs = {}): Pl
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = circumstances;
   const ledger = createLedger(refused);
   const tree = planTree(ledger, source, owner);
-  const members = planMinions(ledger, source, tree);
+  const members = planMinions(ledger, source, tree, circumstances.fleet);
   const templates = planTemplates(ledger, source);
   const tasks = planTasks(ledger, source, templates, members);
   const targets = { tree, owner, members, templates, tasks };

@@ -53,7 +53,7 @@ export async function showAdoption(
       );
   }
   if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
-  if (has('minion')) out.note('memberships are fixed from now on: Colonnade does not run the queries again');
+  if (has('minion')) out.note('memberships are a snapshot: Colonnade does not run the queries again');
   if (has('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
 }
 

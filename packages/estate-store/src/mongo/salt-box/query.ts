@@ -3,6 +3,8 @@ const CODE = /^\$(?:where|function|accumulator)$/u;
 /** Salt.Box computes these fields. No document has them, so MongoDB would find the wrong minions. */
 const COMPUTED = /^(?:collection|extra|last_activity_seconds)(?=\.|$)/u;
 const LOGIC = /^\$(?:and|or|nor)$/u;
+/** These read a minion's fields without naming them in a way that `fieldsOf` finds. */
+const INDIRECT = /^\$(?:getField$|\$(?:ROOT|CURRENT)\b)/u;
 const OBJECT_ID = /^[0-9a-f]{24}$/iu;
 /** The forms of a string that Salt.Box treats as a date. A time without an offset is in UTC. */
 const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d:\d\d|T\d\d:\d\d:\d\d\.\d{3}(?<zone>Z|\+\d\d:\d\d))?$/u;
@@ -13,6 +15,9 @@ export function findObstacle(query: unknown): string | undefined {
   const { keys, texts } = wordsIn(query);
   const operator = keys.find((key) => CODE.test(key));
   if (operator !== undefined) return `its query runs code with ${operator}`;
+  const opaque = findOpaque(query);
+  if (opaque !== undefined)
+    return `its query uses ${opaque}, which may read fields that only Salt.Box can compute`;
   const [field] = fieldsOf(query).flatMap((name) => COMPUTED.exec(name) ?? []);
   if (field !== undefined) return `its query uses "${field}", which only Salt.Box can compute`;
   // Some versions of Salt.Box also try such a string as an ObjectId, and the database doesn't say which one wrote it.
@@ -47,6 +52,16 @@ export function topFieldsOf(query: unknown): Set<string> {
 
 function membersOf(part: unknown): [string, unknown][] {
   return typeof part === 'object' && part !== null ? Object.entries(part) : [];
+}
+
+/** Finds an operator or variable that hides which fields the query reads, such as `$jsonSchema`. */
+function findOpaque(query: unknown): string | undefined {
+  return membersOf(query).flatMap(([key, part]) => {
+    if (LOGIC.test(key)) return membersOf(part).flatMap(([, one]) => findOpaque(one) ?? []);
+    if (key !== '$expr') return key.startsWith('$') && key !== '$comment' ? [key] : [];
+    const { keys, texts } = wordsIn(part);
+    return [...keys, ...texts].flatMap((word) => INDIRECT.exec(word) ?? []);
+  })[0];
 }
 
 /** The fields of a minion that a query reads. */
