@@ -1,5 +1,5 @@
 import { ProposalCreated } from '@colonnade/api-client';
-import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
+import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
 import { loadCommands } from './commands.ts';
 import { NotFoundWithHint } from './errors.ts';
 import { withMasters } from './find-master.ts';
@@ -58,9 +58,21 @@ async function hintFor(
       const find = (start: string) => namesOf(session.api, commands, kind, { start, master });
       const longer = await find(word);
       if (longer.includes(word)) continue;
+      const id = kind === 'collection' ? await findCollectionNamed(session, word) : undefined;
+      if (id !== undefined) return `the collection named "${word}" has the ID ${id}`;
       const near = closest(word, longer) ?? closest(word, await find(word.slice(0, 1)));
       if (near !== undefined) return `did you mean ${near}?`;
     }
   }
   return undefined;
+}
+
+/** Searches one page of collections. Like any hint, it is left out if the request fails. */
+async function findCollectionNamed(session: Session, name: string): Promise<string | undefined> {
+  const query = { limit: String(LIMITS.pageRows) };
+  const page = await session
+    .api()
+    .call('GET /collections', { query })
+    .catch(() => undefined);
+  return page?.items.find((one) => one.name === name)?.id;
 }

@@ -94,8 +94,8 @@ function getAncestorsIds(estate: Estate, target: string): string[] {
   return [...(self.parentId === undefined ? [] : getAncestorsIds(estate, self.parentId)), target];
 }
 
-function merge(estate: Estate, pillarenv: string): Merged {
-  const view: EstateView = {
+function viewOf(estate: Estate): EstateView {
+  return {
     task: () => undefined,
     master: () => ({ id: MASTER, envs: [], tokenIds: [], onUnknownMinion: 'refuse', tick: 1 }),
     minion: () => ({ master: MASTER, id: MINION, collections: [], registeredBy: 't', tick: 1 }),
@@ -103,6 +103,10 @@ function merge(estate: Estate, pillarenv: string): Merged {
     tree: () => createCollectionTree(estate.collections),
     scope: (env) => estate.rows.filter((row) => row.pillarenv === env),
   };
+}
+
+function merge(estate: Estate, pillarenv: string): Merged {
+  const view = viewOf(estate);
   const plan = planMerge(view, { master: MASTER, minionId: MINION, pillarenv, tokenId: undefined }, 'trust');
   assert.equal(plan.kind, 'merged');
   return (plan as Extract<typeof plan, { kind: 'merged' }>).merged;
@@ -144,4 +148,11 @@ test('a scope applied twice does not override itself', () => {
   const rows: Record<string, PillarRecord[]> = { s1: [low], s2: [high] };
   const merged = mergeScopes(['s1', 's2', 's1'], (scope) => rows[scope] ?? []);
   assert.deepEqual(merged.get('x'), { winner: low, overrode: [high] });
+});
+
+test('a refusal names the forbidden environment if the request has several', () => {
+  const request = { master: MASTER, minionId: MINION, pillarenv: 'base,prod', tokenId: undefined };
+  assert.throws(() => planMerge(viewOf({ collections: [], rows: [] }), request, 'entitled'), {
+    message: '"prod": the pillarenv is not meant for this minion',
+  });
 });

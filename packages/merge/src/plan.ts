@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, clipText } from '@colonnade/contracts';
 import type {
   InventoryRecord,
   MasterRecord,
@@ -10,6 +10,8 @@ import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 import { type Merged, mergeScopes } from './winners.ts';
+
+const MAX_QUOTED_CHARS = 200;
 
 export type EstateView = {
   master(id: string): MasterRecord | undefined;
@@ -54,8 +56,11 @@ export function planMerge(
   if (minion === undefined) return { kind: 'unknown_minion', onUnknownMinion: master.onUnknownMinion };
   const listed = policy === 'trust' ? undefined : master.envs;
   const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, listed);
-  if (findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy) !== undefined) {
-    throw new ColonnadeError('forbidden', 'the pillarenv is not meant for this minion', {
+  const forbidden = findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy);
+  if (forbidden !== undefined) {
+    // The environment comes first, because released clients match the end of this message.
+    const which = envs.length > 1 ? `${JSON.stringify(clipText(forbidden, MAX_QUOTED_CHARS))}: ` : '';
+    throw new ColonnadeError('forbidden', `${which}the pillarenv is not meant for this minion`, {
       reason: 'foreign_pillarenv',
     });
   }
