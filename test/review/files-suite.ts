@@ -316,7 +316,12 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   }
 
   test("GitLab's jobs plan and apply as far as the repository trusts them", async () => {
-    await run('repository trust main --ci estate-plan --may plan');
+    assert.match(
+      await run('repository trust main --ci estate-aply --may apply'),
+      /no CI rule "estate-aply"/u,
+    );
+    await run('repository untrust main --ci estate-aply');
+    assert.doesNotMatch(await run('repository trust main --ci estate-plan --may plan'), /warning/u);
     await run('repository trust main --ci estate-apply --may apply');
     const { plan, apply, '.colonnade': shared } = readRecipe('gitlab-ci.yml');
     const variables = {
@@ -338,7 +343,10 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     git('checkout', '--quiet', 'main');
     edit(WEB, 'user: www', 'user: nginx');
     commit('Run as nginx');
-    assert.match(await job([login, 'colonnade apply estate'], { project_id: '42' }), /^4 .*--may apply/su);
+    assert.match(
+      await job([login, 'colonnade apply estate'], { project_id: '42' }),
+      /^4 (?!.*--may apply).*only to plan/su,
+    );
     assert.match(
       await job([login.replace('estate-plan', 'other'), 'colonnade plan estate'], { project_id: '7' }),
       /^4 /u,
@@ -375,9 +383,16 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       await run(`repository trust main --ci github-estate-${may} --may ${may}`);
     edit(WEB, 'user: nginx', 'user: httpd');
     commit('Run as httpd');
-    let event_name = 'issue_comment';
+    let changed = {};
     await using actions = createServer(async (_, response) => {
-      const claims = { sub: 'job', repository_id: '42', ref: 'refs/heads/main', event_name };
+      const claims = {
+        sub: 'job',
+        repository_id: '42',
+        ref: 'refs/heads/main',
+        ref_protected: 'true',
+        event_name: 'push',
+        ...changed,
+      };
       response.end(JSON.stringify({ value: await platform.sign(claims) }));
     });
     await once(actions.listen(0, '127.0.0.1'), 'listening');
@@ -412,13 +427,18 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       /^0 .*PATCH \S+\/issues\/comments\/1 /su,
     );
 
-    assert.match(await runStep(apply.steps[1]), /^4 /u);
-    event_name = 'push';
+    for (changed of [{ event_name: 'issue_comment' }, { ref_protected: 'false' }])
+      assert.match(await runStep(apply.steps[1]), /^4 .*does not match the rule "github-estate-apply"/su);
+    changed = {};
     assert.match(await runStep(apply.steps[1]), /^0 /u);
     assert.equal((await received('web-1')).nginx?.user, 'httpd');
     const last = apply.steps.at(-1);
     assert.deepEqual([last.if, last], ['always()', plan.steps.at(-1)]);
     await assertSignsOut(last.run, variablesOf(last));
+
+    const fork = { GITHUB_ACTIONS: 'true', XDG_CONFIG_HOME: path.join(cli.dir, 'fork') };
+    assert.match(await runJob(`exec < /dev/null\n${plan.steps[1].run}`, fork), /^2 .*id-token: write/su);
+    assert.match(await runJob(last.run, fork), /^0 /u);
   });
 
   test('a schema in a file refuses plans, overrides and imports that newly break it', async () => {

@@ -1,4 +1,5 @@
 # .github/workflows/estate.yml: plans each pull request, and applies main.
+# Protect main and require a review first, because whoever can push to it can apply.
 # Use self-hosted runners only with a private repository, because a pull request can rewrite this file.
 on:
   pull_request:
@@ -41,7 +42,7 @@ jobs:
       - if: always()
         env:
           XDG_CONFIG_HOME: ${{ runner.temp }}
-        run: colonnade logout
+        run: colonnade logout || true   # there is no profile if the login failed
 
   states:
     if: github.event_name == 'pull_request'
@@ -72,4 +73,4 @@ jobs:
       - if: always()
         env:
           XDG_CONFIG_HOME: ${{ runner.temp }}
-        run: colonnade logout
+        run: colonnade logout || true   # there is no profile if the login failed

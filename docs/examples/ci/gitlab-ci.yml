@@ -10,7 +10,7 @@ variables:
   variables:
     XDG_CONFIG_HOME: $CI_PROJECT_DIR/.ci-config   # keeps the sign-in out of the runner's home folder
   after_script:
-    - colonnade logout
+    - colonnade logout || true   # there is no profile if the login failed
 
 plan:
   extends: .colonnade

@@ -33,6 +33,8 @@ const seeList: Advice = (error, { hasCommand }) => {
 };
 const SEE_LOG = 'for details, search the service’s log for the request ID';
 const SEE_STATUS = 'check the services with "colonnade status", then try again';
+const SEE_HEALTH =
+  'ask an admin to check "colonnade health"; if you have an API token, use "colonnade login --token"';
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const PROPOSE = 'propose the change instead, with --propose and --reason';
@@ -91,7 +93,7 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     'check that NATS is running, and that its address and the nkey of the "operator" user are correct',
   ),
   unavailable(error, { isFromApi }) {
-    if (isFromApi) return SEE_STATUS;
+    if (isFromApi) return isOfSignIn(error) ? SEE_HEALTH : SEE_STATUS;
     if (!(error instanceof NoAnswer)) return undefined;
     if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
     return error.obstacle === 'certificate'

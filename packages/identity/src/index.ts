@@ -1,6 +1,6 @@
 export { ISSUER_TIMEOUT_MS, quoteIssuer } from './issuer-fetch.ts';
 export { OIDC_ALGORITHMS, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
-export { findIssuerFault, issuersOf, withIssuerVitals } from './issuer-watch.ts';
+export { findIssuerFault, type IssuerFaults, issuersOf, withIssuerVitals } from './issuer-watch.ts';
 export { proveKey, publicKeyOf, ruleOfKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
 export { createIssuerKeys, readDiscovery } from './oidc-discovery.ts';
@@ -14,6 +14,7 @@ export {
   notSetUp,
   ROOT_KEY_SUB,
   readSignInSettings,
+  type SeenClaims,
   type SignInCheck,
   type SignInProof,
 } from './sign-in.ts';

@@ -28,7 +28,7 @@ export function quoteIssuer(text: string): string {
 /**
  * Fetches a JSON document.
  * @param what describes the expected document, such as `a key set`
- * @throws Error that names the URL and the cause
+ * @throws Error that names the URL and the cause. For a status other than 200, its `cause` is the response
  */
 export async function fetchJson<T>(
   url: string,
@@ -41,7 +41,8 @@ export async function fetchJson<T>(
   const response = await fetchBounded(url, init).catch((cause: unknown) => {
     throw new Error(`cannot fetch ${where} (${describeFailure(cause)})`, { cause });
   });
-  if (response.status !== 200) throw new Error(`${where} returned status ${response.status}`);
+  if (response.status !== 200)
+    throw new Error(`${where} returned status ${response.status}`, { cause: response });
   try {
     return schema.parse(await response.json());
   } catch (cause) {

@@ -51,7 +51,7 @@ export async function verifyIssuerToken(
 }
 
 export function refuseToken({ subject }: TokenWording, why: string): ColonnadeError {
-  return new ColonnadeError('unauthorized', `${subject} is refused: ${why}`);
+  return new ColonnadeError('unauthorized', `${subject} was rejected: ${why}`);
 }
 
 /** Describes what is wrong with the token, or returns undefined if the problem lies with the issuer. */

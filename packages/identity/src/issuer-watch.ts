@@ -7,6 +7,9 @@ import { readDiscovery, reasonOf } from './oidc-discovery.ts';
 
 type Issuers = Pick<SignInSettings, 'people' | 'ci'>;
 
+/** The result of the last check of each issuer: its fault, or undefined if it works. */
+export type IssuerFaults = Map<string, string | undefined>;
+
 const KEPT_MS = 5000;
 /** Vitals are collected for only one second, so a slower issuer's result goes into the next reading. */
 const PATIENCE_MS = 300;
@@ -29,14 +32,17 @@ export async function findIssuerFault(issuer: string): Promise<string | undefine
   }
 }
 
-/** Extends a service's vitals with the state of its issuers. The first check starts at once. */
+/**
+ * Extends a service's vitals with the state of its issuers. The first check starts at once.
+ * @param faults receives the results
+ */
 export function withIssuerVitals(
   settings: Issuers | undefined,
   readOthers: () => Promise<OwnVitals>,
+  faults: IssuerFaults = new Map(),
 ): () => Promise<OwnVitals> {
   const issuers = issuersOf(settings);
   if (issuers.length === 0) return readOthers;
-  const faults = new Map<string, string | undefined>();
   const check = () => ({
     atMs: performance.now(),
     done: Promise.all(issuers.map(async (issuer) => faults.set(issuer, await findIssuerFault(issuer)))),

@@ -41,10 +41,14 @@ export function rolesOfClaims(
     const why = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
     throw refuseToken(words, `${why}. ${words.fewerGroups}`);
   }
-  const groups = [findClaim(claims, groupsClaim)].flat();
+  const groups = groupsIn(claims, groupsClaim);
   return rolesOfLines(
     lines.filter(({ group }) => groups.includes(group)).map(({ group: _, ...line }) => line),
   );
+}
+
+export function groupsIn(claims: JWTPayload, groupsClaim: string): string[] {
+  return [findClaim(claims, groupsClaim)].flat().filter((group) => typeof group === 'string');
 }
 
 /** Whether the claims contain the groups, or say why they don't. */

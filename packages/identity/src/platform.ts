@@ -58,7 +58,7 @@ export function createPlatformVerifier(): (trust: PlatformTrust, token: string) 
         !['ERR_JOSE_GENERIC', 'ERR_JWKS_TIMEOUT'].includes(cause.code)
       ) {
         const part = 'claim' in cause ? `claim "${cause.claim}"` : 'signature';
-        throw new ColonnadeError('unauthorized', `the platform's token is refused because of its ${part}`);
+        throw new ColonnadeError('unauthorized', `the platform's token was rejected because of its ${part}`);
       }
       throw new ColonnadeError('unavailable', "cannot read the signing keys of the platform's issuer", {
         cause,

@@ -5,6 +5,7 @@ import {
   BOOTSTRAP_SUB,
   type CiRule,
   ColonnadeError,
+  clipText,
   LIMITS,
   type PeopleSettings,
   ROOT_KEY_RULE,
@@ -16,7 +17,7 @@ import { createLocalJWKSet, type JWTPayload } from 'jose';
 import { refuseToken, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
 import { ageLimitOf, ruleOfKey } from './key-proof.ts';
 import { createIssuerKeys, type DiscoveredIssuer, type IssuerKeys } from './oidc-discovery.ts';
-import { type HeldRoles, mentionsGroups, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
+import { groupsIn, type HeldRoles, mentionsGroups, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
 import { API_TOKEN_PREFIX } from './token-rules.ts';
 import { fetchUserInfo } from './user-info.ts';
@@ -38,18 +39,29 @@ export type SignedIn = HeldRoles & {
 /** A token from an issuer. A person's ID token comes with an access token for the UserInfo endpoint. */
 export type SignInProof = { token: string; accessToken?: string | undefined };
 
+/** The verified claims that a check has read so far, shortened for the log. */
+export type SeenClaims = { subject?: string; groups?: string[]; groupCount?: number };
+
 /**
  * @param rule the name of a CI rule; null for a person's ID token
+ * @param seen filled in during the check, so that the caller can log a refusal
  * @throws ColonnadeError `unauthorized`, `forbidden` (a person without a role), `conflict` (not set up), or
  * `unavailable` (the issuer's keys or its UserInfo endpoint)
  */
-export type SignInCheck = (proof: SignInProof, rule: string | null, nowMs: number) => Promise<SignedIn>;
+export type SignInCheck = (
+  proof: SignInProof,
+  rule: string | null,
+  nowMs: number,
+  seen?: SeenClaims,
+) => Promise<SignedIn>;
 
 /** A CI job's user name is this prefix followed by the name of its rule. */
 export const CI_PREFIX = 'ci/';
 /** The user name given to anyone who signs in with the root key. */
 export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
 const ROOT_KEY_LIFE_S = 3600;
+const MAX_QUOTED_GROUPS = 20;
+const MAX_QUOTED_CHARS = 200;
 
 const OF_PERSON: TokenWording = {
   subject: 'the ID token',
@@ -120,11 +132,11 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
   };
   const keysOf = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys =>
     jwks === undefined ? discover(issuer) : { get: async () => createLocalJWKSet(jwks) };
-  return async (proof, name, nowMs) => {
+  return async (proof, name, nowMs, seen = {}) => {
     const { token } = proof;
     if (name === null) {
       if (settings?.people === undefined) throw notSetUp('sign-in for people');
-      return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs);
+      return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, seen);
     }
     if (name === ROOT_KEY_RULE) {
       if (settings?.root_public_key === undefined) throw notSetUp('root_public_key');
@@ -134,13 +146,14 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
         keysOf(own),
         token,
         nowMs,
+        seen,
         OF_ROOT_KEY,
       );
       return { ...signedIn, tokenId: tokenIdOf(token) };
     }
     const rule = settings?.ci.find((one) => one.name === name);
     if (settings === undefined || rule === undefined) throw notSetUp('a CI rule with this name');
-    return await checkJob({ ...rule, audience: settings.url }, keysOf(rule), token, nowMs);
+    return await checkJob({ ...rule, audience: settings.url }, keysOf(rule), token, nowMs, seen);
   };
 }
 
@@ -149,6 +162,7 @@ async function checkPerson(
   discovered: DiscoveredIssuer,
   { token: idToken, accessToken }: SignInProof,
   nowMs: number,
+  seen: SeenClaims,
 ): Promise<SignedIn> {
   const { issuer, client_id: audience, name_claim: nameClaim, groups_claim: groupsClaim } = people;
   const options = {
@@ -159,6 +173,7 @@ async function checkPerson(
     currentDate: new Date(nowMs),
   };
   const claims = await verifyIssuerToken(idToken, discovered, options, OF_PERSON);
+  seen.subject = shorten(String(claims.sub));
   if ([claims.aud].flat().length > 1 && claims.azp !== audience)
     throw refuseToken(OF_PERSON, 'it was also issued for other audiences, and its "azp" is not this client');
   const identity = { kind: 'person', issuer, subject: subjectOf(claims, OF_PERSON) } as const;
@@ -166,23 +181,37 @@ async function checkPerson(
   const [hasName, hasGroups] = [mentionsName(claims, nameClaim), mentionsGroups(claims, groupsClaim)];
   const url = discovered.userInfoUrl();
   const usedUserInfo = !(hasName && hasGroups) && url !== undefined && accessToken !== undefined;
-  const fallback = usedUserInfo ? await fetchUserInfo(url, accessToken, identity.subject) : claims;
+  const lacking = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;
+  const fallback = usedUserInfo ? await fetchUserInfo(url, accessToken, identity.subject, lacking) : claims;
   // The claims are never merged, so that `email_verified` cannot vouch for an address from the other source.
   const sub = nameOf(hasName ? claims : fallback, nameClaim);
-  const held = rolesOf(hasGroups ? claims : fallback, people);
+  const held = rolesOf(hasGroups ? claims : fallback, people, seen);
   const expiresAtMs = nowMs + people.life_s * 1000;
   return { ...held, sub, identity, tokenId: tokenIdOf(idToken), expiresAtMs, usedUserInfo };
 }
 
-function rolesOf(claims: JWTPayload, { roles, groups_claim: claim }: PeopleSettings): HeldRoles {
+function rolesOf(
+  claims: JWTPayload,
+  { roles, groups_claim: claim }: PeopleSettings,
+  seen: SeenClaims,
+): HeldRoles {
+  const groups = groupsIn(claims, claim);
+  seen.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
+  seen.groupCount = groups.length;
   const held = rolesOfClaims(roles, claims, claim, OF_PERSON);
   if (held.roles.length + held.scopedRoles.length > 0) return held;
+  const more = groups.length - seen.groups.length;
+  const sent = `${JSON.stringify(seen.groups)}${more > 0 ? ` and ${more} more` : ''}`;
   throw new ColonnadeError(
     'forbidden',
     mentionsGroups(claims, claim)
-      ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in`
+      ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in. The issuer sent ${sent}`
       : `the issuer sent no claim "${claim}": either you are in no group, or "scopes" or "groups_claim" in sign_in is wrong`,
   );
+}
+
+function shorten(text: string): string {
+  return clipText(text, MAX_QUOTED_CHARS).toWellFormed();
 }
 
 /** Leaves the signature out of the hash, because anyone can derive a second valid ECDSA signature from the first. */
@@ -195,12 +224,17 @@ function mentionsName(claims: JWTPayload, nameClaim: string): boolean {
 }
 
 function nameOf(claims: JWTPayload, nameClaim: string): string {
+  if (claims[nameClaim] === undefined)
+    throw new ColonnadeError(
+      'unauthorized',
+      `the issuer sent no claim "${nameClaim}": check "scopes" and "name_claim" in sign_in`,
+    );
   const name = userNameIn(claims, nameClaim, OF_PERSON);
   // Some issuers, such as Cognito, send the flag as a string.
   if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
     throw refuseToken(
       OF_PERSON,
-      'the issuer has not verified the email address. Verify it there, or ask for another "name_claim" in sign_in',
+      'the issuer has not verified the email address. Verify your address with the issuer, or ask an admin to change "name_claim" in sign_in',
     );
   if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
     throw refuseToken(
@@ -215,6 +249,7 @@ async function checkJob(
   keys: IssuerKeys,
   token: string,
   nowMs: number,
+  seen: SeenClaims,
   words = OF_JOB,
 ): Promise<SignedIn> {
   const { issuer, audience } = rule;
@@ -226,10 +261,12 @@ async function checkJob(
     ...ageLimitOf(issuer),
   };
   const claims = await verifyIssuerToken(token, keys, options, words);
+  seen.subject = shorten(String(claims.sub));
   for (const [name, wanted] of Object.entries(rule.claims)) {
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
-    if (!isScalar || String(claims[name]) !== wanted)
-      throw refuseToken(words, `its claim "${name}" does not match the rule`);
+    if (isScalar && String(claims[name]) === wanted) continue;
+    const sent = shorten(JSON.stringify(claims[name]) ?? 'missing');
+    throw refuseToken(words, `its claim "${name}" is ${sent}, which does not match the rule "${rule.name}"`);
   }
   return {
     ...rolesOfLines(rule.roles),

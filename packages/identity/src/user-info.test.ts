@@ -14,6 +14,22 @@ test('sends the access token only to the endpoint, and never quotes it in an err
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/userinfo`;
   for (const token of ['s3cret', 's3cret\nsecond line'])
-    await assert.rejects(fetchUserInfo(url, token, 'ann'), ({ message }: Error) => !/s3cret/u.test(message));
+    await assert.rejects(
+      fetchUserInfo(url, token, 'ann', 'groups'),
+      ({ message }: Error) => !/s3cret/u.test(message),
+    );
   assert.deepEqual(asked, ['/userinfo Bearer s3cret']);
+});
+
+test("a refusal names the missing claim and quotes the issuer's explanation, without the token", async () => {
+  await using server = createServer((_, response) => {
+    const challenge = 'Bearer error="insufficient_scope", error_description="s3cret lacks profile"';
+    response.writeHead(403, { 'www-authenticate': challenge }).end();
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/userinfo`;
+  await assert.rejects(fetchUserInfo(url, 's3cret', 'ann', 'groups'), {
+    code: 'unauthorized',
+    message: /lacks the claim "groups".*The issuer says: \[token\] lacks profile$/u,
+  });
 });

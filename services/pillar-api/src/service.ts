@@ -231,7 +231,11 @@ export async function createPillarApi(
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
   const generate = generateRoute({ estate, kms, keys, auditor });
-  const readVitals = withIssuerVitals(signInSetup.signInSettings, createOwnVitals(config));
+  const readVitals = withIssuerVitals(
+    signInSetup.signInSettings,
+    createOwnVitals(config),
+    signInSetup.issuerFaults,
+  );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store)];
   stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));

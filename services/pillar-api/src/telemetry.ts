@@ -1,5 +1,6 @@
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
+import type { SeenClaims } from '@colonnade/identity';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
@@ -128,6 +129,11 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
     issuerFailed(why: string): void {
       logger.warn({ why }, 'a sign-in failed at the issuer');
+    },
+    signInFailed(
+      e: SeenClaims & { requestId: string | undefined; rule: string | undefined; why: string },
+    ): void {
+      logger.warn(e, 'a sign-in failed');
     },
     importsSwept(e: { swept: number }): void {
       logger.info(e, 'unfinished imports removed');

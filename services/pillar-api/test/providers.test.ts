@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { zSignInSettings } from '@colonnade/contracts';
 import { createSignInCheck } from '@colonnade/identity';
+import { createRelyingParty } from '../src/auth/relying-party.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
 
 const GROUP = 'example.com';
@@ -31,4 +32,28 @@ test("the manual's claims give a name and a role at each provider", async () => 
     const signedIn = await check({ token, accessToken: 'access' }, null, Date.now());
     assert.deepEqual([signedIn.sub, signedIn.roles], [name, ['editor']], provider);
   }
+});
+
+test('does not send a browser to an issuer that failed its health check and is still down', async () => {
+  await using issuer = await startOidcIssuer('colonnade');
+  const url = 'https://pillars.example';
+  const { people } = zSignInSettings.parse({
+    url,
+    people: { issuer: issuer.url, client_id: 'colonnade', roles: [{ group: GROUP, role: 'editor' }] },
+  });
+  let isFailing = false;
+  const party = createRelyingParty(
+    people ?? assert.fail(),
+    url,
+    undefined,
+    () => {},
+    () => isFailing,
+  );
+  const start = () => party.authorizationUrl(`${url}/console/`, 'state', 'challenge');
+  await start();
+  issuer.answer = { status: 503 };
+  isFailing = true;
+  await assert.rejects(start(), { code: 'unavailable', message: /returned status 503/u });
+  issuer.answer = undefined;
+  assert.match(await start(), /\/auth\?/u);
 });

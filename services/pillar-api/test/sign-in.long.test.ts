@@ -134,7 +134,22 @@ describe('a person', () => {
       String(plain(await redeem(`${header}.${payload}.${signature}`)).detail),
       /signature is invalid/u,
     );
-    assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
+  });
+
+  test('without a role sees the groups that were sent, and the log has them with the subject', async () => {
+    const groups = Array.from({ length: 30 }, (_, i) => `/guests-${i}`);
+    const answer = await redeem(await idTokenOf('eve', groups));
+    assertProblem(answer, 403, 'forbidden');
+    assert.match(String(plain(answer).detail), /sent \["\/guests-0",.*\] and 10 more$/u);
+    const readLog = () => readFile(path.join(world.dir, 'pillar-api-1.log'), 'utf8');
+    await waitFor('the log line', async () => /guests-0.*\n/u.test(await readLog()));
+    const line = JSON.parse((await readLog()).split('\n').find((one) => one.includes('guests-0')) ?? '');
+    assert.deepEqual(
+      [line.requestId, line.subject, line.groups, line.groupCount],
+      [answer.headers.get('audit-id'), 'id-of-eve', groups.slice(0, 20), 30],
+    );
+    assert.match(line.why, /has a role/u);
+    assert.doesNotMatch(await readLog(), /eyJ/u);
   });
 
   test('can have a token with several audiences, if it was issued to this client', async () => {
@@ -167,6 +182,7 @@ describe('a person', () => {
       [own, { groups: undefined, email_verified: false }, 401, /not verified/u],
       [{ ...own, email_verified: undefined }, { email: undefined }, 401, /not verified/u],
       [{ sub: own.sub }, { groups: undefined }, 403, /sent no claim "groups"/u],
+      [{ sub: own.sub }, { email: undefined }, 401, /sent no claim "email": check "scopes"/u],
       [{}, { groups: undefined }, 503, /UserInfo endpoint failed/u],
     ];
     for (const [userInfo, claims, status, why] of refused) {

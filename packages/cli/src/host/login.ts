@@ -34,6 +34,8 @@ import {
 const TIMEOUT_MS = 30_000;
 /** The length of a sign-in token's ID. API token IDs are shorter. */
 const SIGN_IN_ID_LENGTH = 32;
+const NO_GITHUB_TOKEN =
+  "GitHub gave this job no ID token: it needs id-token: write, which pull requests from forks don't get";
 
 export const PROFILES = [
   defineCommand({
@@ -84,7 +86,9 @@ export const PROFILES = [
       trustAuthority(variable(env, 'COLONNADE_CA_FILE'));
       const address = url.href.replace(/\/$/u, '');
       const signedIn = await signIn(session, apiAt(session, address, ''), options);
-      const token = signedIn?.token ?? (await tokenFrom(options['token-file']));
+      const token =
+        signedIn?.token ??
+        (await tokenFrom(options['token-file'], 'To sign in without a terminal, use --device'));
       if (signedIn === undefined) await tryToken(apiAt(session, address, token));
       const profile: Profile = {
         url: address,
@@ -206,7 +210,8 @@ async function signIn(session: Session, api: Api, way: SignInOptions): Promise<S
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
   if (ci !== undefined) {
     const fetched = bringsToken ? undefined : await fetchGitHubToken(session, api);
-    return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file)));
+    const hint = variable(session.env, 'GITHUB_ACTIONS') && !bringsToken ? NO_GITHUB_TOKEN : undefined;
+    return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file, hint)));
   }
   if (device) return await signInByDevice(session, api);
   if (port !== undefined) return await signInByBrowser(session, api, countOf('port', port, 1, 65_535));
@@ -233,7 +238,8 @@ async function endSignIn(session: Session, { url, token = '', ca_file }: Profile
     });
 }
 
-async function tokenFrom(file: string | undefined): Promise<string> {
+/** @param ifNoInput advice for when standard input is empty */
+async function tokenFrom(file: string | undefined, ifNoInput: string | undefined): Promise<string> {
   const token =
     file !== undefined
       ? readPrivate(file, 'the token file')
@@ -242,7 +248,7 @@ async function tokenFrom(file: string | undefined): Promise<string> {
         : await readText(process.stdin);
   const trimmed = token?.trim() ?? '';
   if (trimmed === '') {
-    const hint = file === undefined && !canAsk() ? '. To sign in without a terminal, use --device' : '';
+    const hint = ifNoInput !== undefined && file === undefined && !canAsk() ? `. ${ifNoInput}` : '';
     throw usageError(
       `no token was provided: type it, or pass it on standard input or with --token-file${hint}`,
     );

@@ -157,6 +157,7 @@ async function change(
     headers: conditionOn(before.etag),
   });
   await show(session, changed, repositoryFields);
+  for (const warning of changed.warnings ?? []) session.out.note(`warning: ${warning}`);
 }
 
 function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {

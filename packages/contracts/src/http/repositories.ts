@@ -113,7 +113,8 @@ export const REPOSITORY_OPERATIONS = [
     scope: 'estate',
     reviewable: true,
     body: zRepositoryUpdate,
-    answer: zRepositoryView,
+    // The warnings name trusted rules that are not in sign_in.
+    answer: zRepositoryView.extend({ warnings: z.array(z.string()).optional() }),
     fields,
     ifMatch: '/repositories/:id',
     example: {

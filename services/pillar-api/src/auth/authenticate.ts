@@ -164,7 +164,7 @@ async function ofIssuer(
 ): Promise<Omit<Principal, 'renew'>> {
   const identity = await oidc.verify(token, nowMs);
   if (await isRevoked(store, identity)) {
-    throw new ColonnadeError('unauthorized', 'the bearer token is refused: it was revoked');
+    throw new ColonnadeError('unauthorized', 'the bearer token was rejected: it was revoked');
   }
   return {
     sub: identity.sub,

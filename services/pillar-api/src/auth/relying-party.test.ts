@@ -35,7 +35,13 @@ test('sends the client secret in the body only if the issuer offers that, and na
   ];
   for (const [methods, place, method] of cases) {
     offered = methods;
-    const party = createRelyingParty(people, 'https://pillars.example', 'secret', () => {});
+    const party = createRelyingParty(
+      people,
+      'https://pillars.example',
+      'secret',
+      () => {},
+      () => false,
+    );
     await assert.rejects(party.finishDevice('code', 'verifier'), {
       code: 'misconfigured',
       message: new RegExp(`authenticate with ${method}$`, 'u'),

@@ -22,18 +22,23 @@ export type RelyingParty = ReturnType<typeof createRelyingParty>;
  * another one, `misconfigured` if it refuses the client, or `unavailable`.
  * @param url the API's public URL
  * @param secret undefined for a public client
+ * @param isFailing whether the issuer failed its last health check
  */
 export function createRelyingParty(
   people: PeopleSettings,
   url: string,
   secret: string | undefined,
   logFailure: (why: string) => void,
+  isFailing: () => boolean,
 ) {
   const scope = people.scopes.join(' ');
   let known: { issuer: client.Configuration; untilMs: number } | undefined;
-  const ask = async <T>(request: (issuer: client.Configuration) => Promise<T> | T): Promise<T> => {
+  const ask = async <T>(
+    request: (issuer: client.Configuration) => Promise<T> | T,
+    recheck = false,
+  ): Promise<T> => {
     try {
-      if (known === undefined || known.untilMs < performance.now())
+      if (recheck || known === undefined || known.untilMs < performance.now())
         known = { issuer: await discover(people, secret), untilMs: performance.now() + DISCOVERY_KEPT_MS };
       return await request(known.issuer);
     } catch (thrown) {
@@ -55,7 +60,8 @@ export function createRelyingParty(
     async authorizationUrl(redirect_uri: string, state: string, challenge: string): Promise<string> {
       checkRedirect(redirect_uri, 'redirect_uri');
       const parameters = { redirect_uri, state, scope, nonce: challenge, ...pkceOf(challenge) };
-      return await ask((issuer) => client.buildAuthorizationUrl(issuer, parameters).href);
+      // Building the URL needs no request, so without the recheck the browser would be sent to an issuer that is down.
+      return await ask((issuer) => client.buildAuthorizationUrl(issuer, parameters).href, isFailing());
     },
     /** @returns the issuer's tokens. The ID token's signature has not been verified yet */
     async finishBrowser(callbackUrl: string, verifier: string): Promise<SignInProof> {
@@ -177,8 +183,9 @@ function explainRefusal(thrown: unknown, code: string, method: string): Colonnad
   }
   // Entra ID reports an unknown scope as invalid_client.
   const isSetup = blamesClient || code === 'invalid_scope';
-  const how = isSetup ? 'check "scopes" in sign_in, and what the client may request' : 'sign in again';
-  return new ColonnadeError('unauthorized', `the issuer refused the sign-in (${code}): ${how}${said}`);
+  const retry = said === '' ? ': sign in again' : '';
+  const how = isSetup ? ': check "scopes" in sign_in, and what the client may request' : retry;
+  return new ColonnadeError('unauthorized', `the issuer refused the sign-in (${code})${how}${said}`);
 }
 
 /** The library's error codes for a response that does not belong to this sign-in. */

@@ -1,5 +1,10 @@
 import type { SignInSettings } from '@colonnade/contracts';
-import { createSignInCheck, readSignInSettings, type SignInCheck } from '@colonnade/identity';
+import {
+  createSignInCheck,
+  type IssuerFaults,
+  readSignInSettings,
+  type SignInCheck,
+} from '@colonnade/identity';
 import { readPrivateText } from '@colonnade/service-kit';
 import { createRelyingParty, type RelyingParty } from './relying-party.ts';
 
@@ -7,6 +12,8 @@ export type SignInSetup = {
   /** Undefined if SIGN_IN_FILE is not set. */
   signInSettings: SignInSettings | undefined;
   checkSignIn: SignInCheck;
+  /** Filled in by the checks behind `health`. */
+  issuerFaults: IssuerFaults;
   /** Undefined unless sign-in is configured for people. */
   relyingParty: RelyingParty | undefined;
 };
@@ -25,9 +32,13 @@ export function readSignInSetup(
   const settings = readSignInSettings(config.signInFile);
   const file = config.oidcClientSecretFile;
   const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
+  const issuerFaults: IssuerFaults = new Map();
+  const isFailing = () => issuerFaults.get(settings?.people?.issuer ?? '') !== undefined;
   return {
+    issuerFaults,
     signInSettings: settings,
     checkSignIn: createSignInCheck(settings),
-    relyingParty: settings?.people && createRelyingParty(settings.people, settings.url, secret, logFailure),
+    relyingParty:
+      settings?.people && createRelyingParty(settings.people, settings.url, secret, logFailure, isFailing),
   };
 }

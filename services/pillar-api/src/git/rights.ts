@@ -48,6 +48,12 @@ export function asPlanner(principal: Principal, repository: RepositoryRecord | u
 export function asApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
   const trust = trustOf(principal, repository);
   if (trust?.may === 'apply') return withRights(principal, rightsOfJobs([trust]));
+  // Don't suggest trusting this rule to apply, because pull requests probably sign in with it.
+  if (trust !== undefined && !principal.access.whole.has('pillar:write'))
+    throw new ColonnadeError(
+      'forbidden',
+      `the repository "${repository?.id}" allows ${principal.sub} only to plan: sign in with the rule for the main branch`,
+    );
   requireOwn(principal, 'pillar:write', 'apply');
   return withRights(principal, []);
 }
@@ -64,7 +70,7 @@ function requireOwn({ access, identity, sub }: Principal, permission: Permission
   const how = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${what}`;
   throw new ColonnadeError(
     'forbidden',
-    `no repository of this name lets ${sub} ${what}; an admin can allow it with: ${how}`,
+    `the repository doesn't exist, or doesn't allow ${sub} to ${what}; an admin can allow it with: ${how}`,
   );
 }
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { readerRights, type SignInCheck, type SignInProof } from '@colonnade/identity';
+import { readerRights, type SeenClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
 import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -26,9 +26,14 @@ export async function signIn(
   proof: SignInProof,
   rule: string | null,
   call: Call,
+  seen?: SeenClaims,
 ): Promise<NewSignIn> {
   const createdAtMs = Date.now();
-  const { tokenId = randomId(), usedUserInfo, ...signedIn } = await checkSignIn(proof, rule, createdAtMs);
+  const {
+    tokenId = randomId(),
+    usedUserInfo,
+    ...signedIn
+  } = await checkSignIn(proof, rule, createdAtMs, seen);
   const begun = newToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: grantKeyHex(begun.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.

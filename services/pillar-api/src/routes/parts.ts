@@ -39,7 +39,7 @@ export type Parts = SignInSetup & {
   rates: RateLimiter;
   subscriptions: Subscriptions;
   room: Room;
-  events: Pick<Events, 'serviceEvent' | 'inventoryFailed' | 'jobFailed'>;
+  events: Pick<Events, 'serviceEvent' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'>;
   idempotency: Idempotency;
   retention: HistoryRetention;
   rewrap: Rewrap;

@@ -12,7 +12,7 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 /** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
-export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
+export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readonly Route[] {
   const repositories = recordsOf(estate, {
     what: 'repository',
     find: ({ id }: { id: string }) => estate.store.getRepository(id),
@@ -22,6 +22,13 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
     if (new Set(record.trusts.map(({ ci }) => ci)).size < record.trusts.length)
       throw new ColonnadeError('unprocessable', 'trusts: a CI rule is named twice', { field: 'trusts' });
     refuseOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
+  };
+  /** An unknown rule is only a warning, because it may be added to the settings later. */
+  const withWarnings = <V extends Pick<RepositoryDraft, 'trusts'>>(view: V): V & { warnings?: string[] } => {
+    const warnings = view.trusts
+      .filter(({ ci }) => !signInSettings?.ci.some(({ name }) => name === ci))
+      .map(({ ci }) => `sign_in has no CI rule "${ci}", so no job can sign in with it`);
+    return warnings.length === 0 ? view : { ...view, warnings };
   };
   return [
     implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
@@ -56,9 +63,9 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
         throw new ColonnadeError('not_found', 'there is no such repository', missing('repository'));
       return { body: viewRepository(record, await estate.incarnation()) };
     }),
-    implement(
-      'PUT /repositories/:id',
-      repositories.change(async ({ tick: expect, ...before }, { body }) => {
+    implement('PUT /repositories/:id', async (input) => {
+      const { body } = input;
+      const answer = await repositories.change(async ({ tick: expect, ...before }) => {
         const record = {
           id: before.id,
           owner: before.owner,
@@ -71,8 +78,9 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
           door: 'settings',
           mutations: [{ kind: 'repository.put', expect, record }],
         };
-      }),
-    ),
+      })(input);
+      return { ...answer, body: answer.body && withWarnings(answer.body) };
+    }),
     implement(
       'DELETE /repositories/:id',
       repositories.remove(async ({ id, tick: expect }) => ({

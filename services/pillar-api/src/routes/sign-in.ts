@@ -1,5 +1,5 @@
-import { ColonnadeError, LIMITS, type SignInSettings } from '@colonnade/contracts';
-import { notSetUp } from '@colonnade/identity';
+import { ColonnadeError, LIMITS, type SignInSettings, toColonnadeError } from '@colonnade/contracts';
+import { notSetUp, type SeenClaims } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
@@ -33,7 +33,12 @@ export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
     implementOpen('POST /sign-in', rates, async ({ body, call }) => {
       const proof = await proofOf(parts, body);
       if ('pending' in proof) return { status: 202, body: proof };
-      const { token, record } = await signIn(parts, proof, body.ci ?? null, call);
+      const seen: SeenClaims = {};
+      const { token, record } = await signIn(parts, proof, body.ci ?? null, call, seen).catch((thrown) => {
+        const why = toColonnadeError(thrown).message;
+        parts.events.signInFailed({ requestId: call.auditID, rule: body.ci, why, ...seen });
+        throw thrown;
+      });
       return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('DELETE /sign-in', async ({ principal, call }) => {
