@@ -314,7 +314,7 @@ describe("an operator's daily work", () => {
     assert.match(await run('token create ci --role viewer --save ci', 2), /ci\/token exists/u);
     assert.match(await run('pillar create a --collection nope --value 1', 7), /to do: .*collection list/u);
     await run('collection create used --name Busy');
-    assert.match(await run('minion add east db-1 --collection Busy', 7), /named "Busy" has the ID used/u);
+    assert.match(await run('minion set east new --collection Busy', 7), /named "Busy" has the ID used/u);
     await run('pillar create a --collection used --value 1');
     assert.match(
       await run('pillar replace a --collection used', 5, 'x'),
