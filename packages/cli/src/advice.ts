@@ -71,10 +71,10 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   idempotency_mismatch: undefined,
   duplicate: undefined,
   in_flight: REPEAT,
-  secret_immutable: (_, { command }) =>
+  secret_immutable: ({ field }, { command }) =>
     ({
       import: 'to replace existing secrets, add --replace-secrets',
-      'pillar set': 'to change a secret, use "colonnade pillar replace"',
+      'pillar set': field === '--hidden' ? undefined : 'to change a secret, use "colonnade pillar replace"',
     })[command],
   overloaded: REPEAT,
   rate_limited: 'wait a minute, then run the same command again',

@@ -90,7 +90,7 @@ export function testOutlines(cli: () => Cli): void {
   test('a whole secret becomes an outline in one write', async () => {
     await run('pillar create legacy --secret --as yaml', { stdin: '{user: app, password: hunter2}' });
     await refused('pillar set legacy --field user --value x', 5, /unseal --except/u);
-    await refused('pillar set legacy --hidden', 5, /create it again with --secret --hidden/u);
+    await refused('pillar set legacy --hidden --json', 5, /secret_immutable.*with --secret --hidden/su);
     await refused('pillar unseal legacy --except pasword --yes', 3, /no field pasword/u);
     assert.match(await run('pillar unseal legacy --except password --yes'), /"app", "password": !sealed/u);
     assert.doesNotMatch(await run('history legacy'), /hunter2/u);

@@ -147,8 +147,9 @@ export const PILLAR_VALUES = [
       const pillar = await readPillar(session, given);
       if (options.hidden && isWholeSecret(pillar))
         throw new ColonnadeError(
-          'conflict',
+          'secret_immutable',
           `${pillar.name} is encrypted as a whole, so it can't be hidden: delete it, and create it again with --secret --hidden`,
+          { field: '--hidden' },
         );
       const write = (outline: Value) => {
         refuseUnsealing(outlineIn(pillar), outline);
