@@ -191,9 +191,11 @@ export function withoutProposalId<T extends AuditAction & { uid?: string }>(reco
   return { ...record, name: own(name), uid: own(uid) };
 }
 
-function placeOf({ resource, namespace = '', notes, facts }: AuditAction): string {
+function placeOf({ resource, namespace = '', uri, notes, facts }: AuditAction): string {
   if (resource.split('/')[0] !== 'pillars') return namespace;
   if (facts?.environment !== undefined) return `environment ${facts.environment}`;
+  // The records of crypto-kms don't name the environment.
+  if (namespace === 'root' && uri.startsWith('nats:')) return 'base or another environment';
   return notes?.minion || (TARGETS.get(namespace) ?? nameScope(namespace));
 }
 

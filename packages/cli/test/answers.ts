@@ -109,6 +109,13 @@ export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
     assert.match(await say('pillar get via --minion edgea', { code: 2 }), /did you mean edge-a\?/u);
   });
 
+  test('the audit log names the environment of a pillar that could not be created', async () => {
+    await say('pillar create staged --env dev --value 1', { code: 4, user: 'scoped' });
+    await waitFor('the audit record of the refusal', async () =>
+      /403 +was not allowed to create staged in environment dev/u.test(await say('audit list --name staged')),
+    );
+  });
+
   test('exposure and task create need MASTER/ID only if several masters have the minion', async () => {
     await privateFile(world().cli.dir, 'job.yaml', 'type: object');
     await say('template create job --schema job.yaml');

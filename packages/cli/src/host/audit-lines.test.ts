@@ -59,6 +59,7 @@ test('a terminal says what a request did, whatever its HTTP method', () => {
     [tell('create', motd('minion'), 201, { minion: 'east/db-1' }), 'created motd in east/db-1'],
     [tell('delete', motd('root'), 204, { environment: 'dev' }), 'deleted motd in environment dev'],
     [tell('get', motd('root'), 404), 'failed to read motd in base'],
+    [tell('reveal', motd('root'), 200, {}, 'nats:kms'), 'revealed motd in base or another environment'],
     [
       tell('create', { resource: 'tokens' }, 201, { location: '/tokens/t1', summary: 'user: ed' }),
       'created token t1 (user: ed)',

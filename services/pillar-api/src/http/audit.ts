@@ -19,6 +19,7 @@ import {
   minionEnv,
   type ObjectRef,
   type PillarCreate,
+  zOwnEnv,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -112,14 +113,14 @@ async function locatePillar(
 }
 
 /**
- * Returns the environment of the minion or root pillar that the request created. The body is known to be valid only if the
- * request succeeded.
+ * Returns the environment of the minion or root pillar that the request tried to create. The body is known to be valid
+ * only if the request succeeded.
  */
 function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
-  if (routeOptions.url !== '/pillars' || reply.statusCode >= 400) return undefined;
-  const asked = (body as ParsedBody).tree as PillarCreate;
-  if (asked.tgt_type === 'root') return asked.env;
-  if (asked.tgt_type !== 'minion') return undefined;
+  if (routeOptions.url !== '/pillars') return undefined;
+  const asked = (body as ParsedBody | undefined)?.tree as PillarCreate | null | undefined;
+  if (asked?.tgt_type === 'root') return zOwnEnv.safeParse(asked.env).data;
+  if (asked?.tgt_type !== 'minion' || reply.statusCode >= 400) return undefined;
   return minionEnv(asked.minion_id ?? asked.tgt_id ?? '', asked.master ?? '');
 }
 
