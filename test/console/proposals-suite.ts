@@ -240,8 +240,13 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await entry('night changed motd in prod in an emergency (review)').waitFor();
       await entry(/author tried to change ntp.*, which needs approval/u).waitFor();
       await entry("lead applied author's proposal to change ntp in prod").waitFor();
-      await entry(/(rejected|withdrew) proposal/u).waitFor();
-      assert.equal(await tab.page.locator('.event', { hasText: /closed proposal/u }).count(), 0);
+      await entry('lead rejected proposal').waitFor();
+      await entry('author withdrew proposal').waitFor();
+      // The request that applied the proposal has a record too, but it would only repeat the change's row.
+      assert.equal(
+        await tab.page.locator('.event', { hasText: "lead applied author's proposal" }).count(),
+        1,
+      );
       await entry('author proposed to change dns').getByRole('link', { name: 'proposal' }).click();
       await tab.sees(/(Withdrawn|Rejected) by/u);
     });

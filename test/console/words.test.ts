@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
+import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
 import { maskSealed, verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
