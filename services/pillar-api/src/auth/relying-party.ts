@@ -119,10 +119,7 @@ async function discover({ issuer, client_id }: PeopleSettings, secret: string | 
   return found;
 }
 
-/**
- * Sends the client secret in the body if the issuer supports that, because issuers disagree on how to escape it in a
- * header.
- */
+/** Prefers to send the client secret in the body, because issuers disagree on how to escape it in a header. */
 function methodOf(
   server: Pick<client.ServerMetadata, 'token_endpoint_auth_methods_supported'> | undefined,
   secret: string | undefined,
