@@ -148,7 +148,7 @@ export const PILLAR_STEPS: readonly Step[] = [
   {
     command: 'explain',
     args: (m) => ['web-1', '--master', 'salt', '--name', m.own('motd'), '--layers'],
-    shows: /won .* bootstrap-admin \S+ {2}"good evening"/,
+    shows: /won .* by bootstrap-admin at \S+ {2}"good evening"/,
     reads: true,
   },
   {
