@@ -25,6 +25,11 @@ const zPort = z
   .regex(/^\d+$/u, 'must be a number')
   .transform(Number)
   .pipe(z.number().min(1).max(65_535));
+/** HAProxy does not start without two files for each of its 8,192 connections, and some for each thread. */
+const zOpenFiles = z.coerce
+  .number('must be a number')
+  .int('must be a whole number')
+  .min(17_000, 'must be at least 17000, or the proxy cannot start');
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
 
 const zRootKey = z
@@ -86,6 +91,7 @@ const zFields = z.strictObject({
   release: z.string().min(1).optional(),
   image: z.string().min(1).optional(),
   images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
+  open_files: zOpenFiles.optional(),
   url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
   ports: z.partialRecord(z.enum(Object.keys(PORT_NAMES) as (keyof typeof PORT_NAMES)[]), zPort).default({}),
   ssh: z.array(z.string(), 'must be a list of options, such as [-l, admin]').default([]),
@@ -126,6 +132,10 @@ const zDescription = zFields
   .refine(
     (d) => d.mongodb === undefined || (d.hosts?.length ?? 0) > 1,
     '"mongodb" needs at least three "hosts": a single host uses SQLite, and Kubernetes runs its own MongoDB',
+  )
+  .refine(
+    (d) => d.open_files === undefined || (d.hosts && d.image),
+    '"open_files" is only for containers on hosts, so it needs "hosts" and "image"',
   )
   .refine((d) => !(d.release && d.image), 'takes "release" (systemd) or "image" (containers), not both')
   .refine(

@@ -52,6 +52,9 @@ test('rejects an invalid colonnade.yaml and says what is expected', async (t) =>
     [`${ONE}ports: {api: 8080}`]: /api and pillar-api would have the same port, 8080/u,
     [`${ONE}ports: {api: 70000}`]: /ports.api/u,
     [`${ONE}ports: {redis: 999}`]: /only "api" can be below 1024/u,
+    'hosts: [a]\nimage: i\nopen_files: 16384': /open_files: must be at least 17000/u,
+    'hosts: [a]\nimage: i\nopen_files: 20,000': /open_files: must be a number/u,
+    'hosts: [a]\nopen_files: 20000': /"open_files" is only for containers/u,
     'hosts: a, b, c': /hosts: must be a list/u,
     'hosts: [a, b]': /at least three/u,
     'hosts: [a, b, A]': /twice/u,
@@ -203,6 +206,15 @@ test('services stop before the NATS of their host, and a single NATS is killed',
   const units = await written(t, ONE);
   assert.match(units(`${host}/etc/systemd/system/colonnade-nats.service`), /^KillSignal=SIGKILL$/mu);
   assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
+});
+
+test('containers ask for 65,536 open files, unless open_files says otherwise', async (t) => {
+  const limitWith = async (line: string) => {
+    const read = await written(t, `hosts: [a]\nimage: i\n${line}`);
+    return parse(read('a/etc/colonnade/compose.yaml')).services.proxy.ulimits.nofile;
+  };
+  assert.equal(await limitWith(''), 65_536);
+  assert.equal(await limitWith('open_files: 20000'), 20_000);
 });
 
 test('NATS reloads if only its permissions changed, and restarts for any other change', async (t) => {

@@ -52,7 +52,7 @@ export function compose(site: Installation, host: string): Runtime {
     ...(part === 'proxy' && { stop_signal: 'SIGTERM' }),
     ...(stopsByKill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
-    ulimits: { core: 0, nofile: 65536 },
+    ulimits: { core: 0, nofile: site.description.open_files ?? 65_536 },
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [
