@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { endProposal, newProposalId, putProposal, readProposal } from '../src/approvals/proposal.ts';
+import { endProposal, newProposalId, putProposal } from '../src/approvals/proposal.ts';
+import { readProposal } from '../src/estate/stored-proposals.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;

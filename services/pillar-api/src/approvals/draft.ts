@@ -6,12 +6,12 @@ import type { Offered } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { currentReason } from '../estate/reasons.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { findOffer } from '../git/offered-secrets.ts';
 import { describeOutdated } from './outdated.ts';
 import { nameOf, type Person } from './people.ts';
 import { newProposalId, type Proposal, putProposal } from './proposal.ts';
 import { close } from './upkeep.ts';
-import { readOpenProposals } from './withdraw.ts';
 import { traceOf } from './written.ts';
 
 export type DraftParts = Pick<Estate, 'store' | 'write'> & {

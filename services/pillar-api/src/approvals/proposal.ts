@@ -1,56 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { EventType, ProposalState, ProposalView } from '@colonnade/contracts';
-import type { OutboxDraft, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
-import type { FileSecrets } from '../estate/change.ts';
+import type { OutboxDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { Bookkeeping } from '../estate/estate.ts';
 import { estateEvent } from '../estate/estate-events.ts';
+import type { Closing, Proposal } from '../estate/stored-proposals.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { nameOf, type Person } from './people.ts';
 
-export type Approval = { person: Person; digest: string; atMs: number };
-
-/** The details needed to show a write later, once the proposal's content is gone. */
-export type Trace = {
-  pids: readonly string[];
-  /** The changes to records other than pillars, each as the JSON of a `ChangeRow`. */
-  rows: readonly string[];
-  /** For an emergency: the problems for which an ordinary write would have been refused. */
-  skipped: readonly string[];
-};
-
-/** The JSON that the store keeps in the `about` field. It contains no pillar values. */
-type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' | 'sealed'> & {
-  author: Person;
-  createdAtMs: number;
-  expiresAtMs: number;
-  /**
-   * The protections that held the change, as they were at the time. An emergency change may edit them, and must not be
-   * able to choose who acknowledges it.
-   */
-  protections: readonly ProtectionRecord[];
-  changesMore: number;
-  /** Missing in proposals from before 0.4.0. */
-  trace?: Trace;
-  /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */
-  writtenTick?: number | undefined;
-  /** For `apply`: identifies the plan and the state of the repository that it was made against. */
-  planned?: string | undefined;
-  fileSecrets?: FileSecrets | undefined;
-  /**
-   * The estate's tick when the proposal was made. Without it, approvals use the digest of releases before 0.4.0, which
-   * covers only the effects as they are shown.
-   */
-  since?: number | undefined;
-  approvals: readonly Approval[];
-  /** For an emergency change: who has acknowledged it under which protection. `ended` is set once none is left. */
-  acknowledged?: readonly { protection: string; by: string; atMs: number }[];
-  ended?: { by: string; atMs: number; reason?: string | undefined; how?: Closing | undefined };
-};
-
-/** Proposals that are closed as a side effect of another write are neither withdrawn nor rejected. */
-type Closing = 'withdrawn' | 'rejected';
-
-export type Proposal = Omit<ProposalRecord, 'about'> & About;
+export type { Proposal };
 
 /** Generates an ID that starts with the time, so that proposals sort in order of creation. */
 export function newProposalId(nowMs: number): string {
@@ -60,10 +17,6 @@ export function newProposalId(nowMs: number): string {
 /** Proposals made before this time have IDs that sort below the result. */
 export function idPrefixAt(atMs: number): string {
   return Math.max(0, atMs).toString(36).padStart(9, '0');
-}
-
-export function readProposal({ about, ...record }: ProposalRecord): Proposal {
-  return { ...record, ...JSON.parse(about) };
 }
 
 /** Returns the person who made the proposal, followed by those who supplied its secrets. */

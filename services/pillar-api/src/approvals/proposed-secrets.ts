@@ -3,10 +3,10 @@ import { deferredOf, type Mutation, type PillarDraft, readProposed } from '@colo
 import { pidOf, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
 import type { Content } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { readProposal } from '../estate/stored-proposals.ts';
 import { hasOtherSecrets, nameEnv } from './describe.ts';
 import { compareWithPresent } from './outdated.ts';
 import { type ReplayParts, withReplayed } from './plan.ts';
-import { readProposal } from './proposal.ts';
 
 type Store = Estate['store'];
 type Sides = { before: PillarDraft | undefined; after: PillarDraft };

@@ -5,9 +5,10 @@ import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Estate } from '../estate/estate.ts';
+import { readProposal } from '../estate/stored-proposals.ts';
 import { createEmergencySearch } from './emergencies.ts';
 import { compareWithPresent } from './outdated.ts';
-import { newProposalId, type Proposal, putProposal, readProposal } from './proposal.ts';
+import { newProposalId, type Proposal, putProposal } from './proposal.ts';
 import { removeEnded } from './upkeep.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;

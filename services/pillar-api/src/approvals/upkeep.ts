@@ -1,10 +1,10 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
+import { readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { Events } from '../telemetry.ts';
-import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal, readProposal } from './proposal.ts';
-import { readOpenProposals } from './withdraw.ts';
+import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
 
 type Parts = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 

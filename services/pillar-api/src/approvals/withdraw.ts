@@ -1,9 +1,9 @@
 // Withdraws the proposals and approvals of a deleted token or a revoked person.
-import type { EstateStore } from '@colonnade/estate-store';
 import { actorNamed, type Write } from '../estate/change.ts';
-import { type Bookkeeping, type Estate, everyRow } from '../estate/estate.ts';
+import type { Bookkeeping, Estate } from '../estate/estate.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import type { Person } from './people.ts';
-import { authorsOf, endProposal, type Proposal, putProposal, readProposal } from './proposal.ts';
+import { authorsOf, endProposal, type Proposal, putProposal } from './proposal.ts';
 
 export type Withdrawal = {
   by: string;
@@ -43,13 +43,6 @@ export async function withdraw(
       };
     });
   }
-}
-
-export async function readOpenProposals(store: Pick<EstateStore, 'listProposals'>): Promise<Proposal[]> {
-  return await Array.fromAsync(
-    everyRow((page) => store.listProposals('open', page)),
-    readProposal,
-  );
 }
 
 function withdrawFrom(proposal: Proposal, { by, reason, isAffected }: Withdrawal): Write[] {

@@ -13,9 +13,9 @@ import type { Principal } from '../auth/authenticate.ts';
 import { selectOn } from '../auth/rights.ts';
 import { writtenPidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Proposal, Trace } from '../estate/stored-proposals.ts';
 import { showRows } from '../git/change-rows.ts';
 import { describePillar } from './describe.ts';
-import type { Proposal, Trace } from './proposal.ts';
 
 /** A trace is read with every list of proposals, so it must stay small. */
 const MAX_PILLARS = 100;

@@ -3,16 +3,10 @@ import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contr
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
 import { tracePerson } from '../auth/person.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isGenerated } from '../generated/slots.ts';
 import { createMovedFinder, type FindMoved } from './moved-fields.ts';
-import {
-  findShown,
-  type ProposalStore,
-  readOffers,
-  readOpenProposals,
-  traceProposal,
-  traceReveals,
-} from './proposed.ts';
+import { findShown, type ProposalStore, readOffers, traceProposal, traceReveals } from './proposed.ts';
 import { type Found, joinFindings, UNVERIFIED } from './secrets.ts';
 import { type Offers, type Reveal, traceFormerFields, traceUser } from './trace.ts';
 import { type Place, readPlace, STAGES, writePlace } from './user-cursor.ts';

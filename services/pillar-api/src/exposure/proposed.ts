@@ -1,9 +1,8 @@
 // Follows secrets through proposals, where they can be written and revealed before they are in any pillar.
-import { type AuditEntry, isWholeSecret, LIMITS, type ProposalView } from '@colonnade/contracts';
+import { type AuditEntry, isWholeSecret, LIMITS } from '@colonnade/contracts';
 import { type EstateStore, type PillarVersion, readProposed } from '@colonnade/estate-store';
-import type { Person } from '../auth/person.ts';
 import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import { everyRow } from '../estate/estate.ts';
+import { everyProposal, type Proposal, readProposal } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { FindMoved } from './moved-fields.ts';
 import { type Finding, fieldIdsOf, secretsOf } from './secrets.ts';
@@ -21,24 +20,15 @@ export type ProposalStore = Pick<
   'listVersions' | 'listProposals' | 'getProposal' | 'getProposed'
 >;
 
-type Proposal = { id: string; author: Person; createdAtMs: number; sealed?: ProposalView['sealed'] };
 type RevealEntry = AuditEntry & { revealed?: Omit<Reveal, 'atMs'> | undefined };
 
 /** The clock of a version that has only been proposed. */
 const UNWRITTEN = Number.MAX_SAFE_INTEGER;
 
-export async function readOpenProposals(store: ProposalStore): Promise<Proposal[]> {
-  return await Array.fromAsync(
-    everyRow((page) => store.listProposals('open', page)),
-    proposalOf,
-  );
-}
-
 /** Returns the secrets that were offered to a repository's files, in proposals of any state. */
 export async function readOffers(store: ProposalStore, names: ReadonlySet<string>): Promise<Offers> {
   const offers = new Map<string, { isOwn: boolean; atMs: number }>();
-  for await (const record of everyRow((page) => store.listProposals(undefined, page))) {
-    const { author, sealed, createdAtMs: atMs } = proposalOf(record);
+  for await (const { author, sealed, createdAtMs: atMs } of everyProposal(store)) {
     const isOwn = author.tokens.some(({ sub }) => names.has(sub));
     for (const { id } of sealed?.fields ?? []) if (isOwn || !offers.has(id)) offers.set(id, { isOwn, atMs });
   }
@@ -124,12 +114,12 @@ export async function traceReveals(
     reveals.push({ atMs, fields });
     const record = isCut ? undefined : await store.getProposal(id);
     if (record?.state === 'open')
-      findings.push(...(await traceProposal(store, proposalOf(record), names, { pid, fields })));
+      findings.push(...(await traceProposal(store, readProposal(record), names, { pid, fields })));
     // Without the proposal, any version that was written during its lifetime may be the revealed one.
     const mayBeIts = ({ tick, updatedAtMs }: PillarVersion) =>
       record ? tick === record.tick : Math.abs(updatedAtMs - atMs) <= LIMITS.proposalMs;
     // An apply of files stores a proposed secret without applying the proposal.
-    const offered = new Set(record && proposalOf(record).sealed?.fields.map((one) => one.id));
+    const offered = new Set(record && readProposal(record).sealed?.fields.map((one) => one.id));
     const tookIts = (one: PillarVersion) =>
       offered.size > 0 && sealedIds(one).some((it) => offered.has(it.id));
     for (const { tick } of versions.filter((one) => mayBeIts(one) || tookIts(one)))
@@ -138,9 +128,4 @@ export async function traceReveals(
   findings.push(...traceUser(versions, names, reveals));
   findings.push(...(await findMoved(traceFormerFields(versions, names, reveals))));
   return findings.filter(({ why }) => why.includes('revealed'));
-}
-
-function proposalOf({ id, about }: { id: string; about: string }): Proposal {
-  const { author, createdAtMs, sealed } = JSON.parse(about);
-  return { id, author, createdAtMs, sealed };
 }

@@ -11,13 +11,13 @@ import {
 import { writePath } from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
 import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import { everyRow } from '../estate/estate.ts';
+import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 
 type Store = Pick<EstateStore, 'getVersion' | 'getProposed' | 'listProposals'>;
 
 /** The new secrets that a proposal for a single pillar offers to the files. */
-export type Offer = NonNullable<ProposalView['sealed']>;
+type Offer = NonNullable<ProposalView['sealed']>;
 
 export type OfferedSecret = {
   proposal: string;
@@ -29,9 +29,6 @@ export type OfferedSecret = {
   /** For a new pillar: its proposed pid, under which the audit log records who revealed the secret. */
   newPid?: string | undefined;
 };
-
-/** The fields of a stored proposal that matter here. */
-type Proposal = { id: string; author: Person; createdAtMs: number; expiresAtMs: number; sealed?: Offer };
 
 /** Whether the author of a proposal may still write a pillar. */
 export type AuthorCheck = (
@@ -65,11 +62,8 @@ export function createOfferedSecrets(store: Store, mayStillWrite: AuthorCheck): 
   let open: Proposal[] | undefined;
   return async (place, id) => {
     const { pillarenv, name } = place;
-    open ??= await Array.fromAsync(
-      everyRow((page) => store.listProposals('open', page)),
-      (record) => ({ ...JSON.parse(record.about), id: record.id }),
-    );
-    const proposal = open?.find(
+    open ??= await readOpenProposals(store);
+    const proposal = open.find(
       ({ sealed, expiresAtMs }) =>
         sealed?.pillarenv === pillarenv &&
         sealed.name === name &&

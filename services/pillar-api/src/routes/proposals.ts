@@ -22,7 +22,6 @@ import {
   isWaiting,
   type Proposal,
   putProposal,
-  readProposal,
   viewProposal,
 } from '../approvals/proposal.ts';
 import { listProposedSecrets } from '../approvals/proposed-secrets.ts';
@@ -41,6 +40,7 @@ import { personOf } from '../auth/person.ts';
 import { viewOutcome } from '../effects/coverage.ts';
 import { actorNamed } from '../estate/change.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
+import { readProposal } from '../estate/stored-proposals.ts';
 import { createTurns } from '../git/turns.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';

@@ -1,11 +1,12 @@
 import { ColonnadeError, missing } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { userNameOf } from '@colonnade/identity';
-import { readOpenProposals, withdraw } from '../approvals/withdraw.ts';
+import { withdraw } from '../approvals/withdraw.ts';
 import { isLive, type TokenDraft } from '../auth/api-token.ts';
 import { type Traces, tracePerson } from '../auth/person.ts';
 import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
 import type { Bookkeeping, Estate } from '../estate/estate.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { deletionsOfExpired, endSignIns } from '../identity/sign-ins.ts';

@@ -1,0 +1,66 @@
+// The stored form of a proposal, and how to read it.
+import type { ProposalState, ProposalView } from '@colonnade/contracts';
+import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
+import type { Person } from '../auth/person.ts';
+import type { FileSecrets } from './change.ts';
+import { everyRow } from './estate.ts';
+
+type Store = Pick<EstateStore, 'listProposals'>;
+
+type Approval = { person: Person; digest: string; atMs: number };
+
+/** The details needed to show a write later, once the proposal's content is gone. */
+export type Trace = {
+  pids: readonly string[];
+  /** The changes to records other than pillars, each as the JSON of a `ChangeRow`. */
+  rows: readonly string[];
+  /** For an emergency: the problems for which an ordinary write would have been refused. */
+  skipped: readonly string[];
+};
+
+/** The JSON that the store keeps in the `about` field. It contains no pillar values. */
+type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' | 'sealed'> & {
+  author: Person;
+  createdAtMs: number;
+  expiresAtMs: number;
+  /**
+   * The protections that held the change, as they were at the time. An emergency change may edit them, and must not be
+   * able to choose who acknowledges it.
+   */
+  protections: readonly ProtectionRecord[];
+  changesMore: number;
+  /** Missing in proposals from before 0.4.0. */
+  trace?: Trace;
+  /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */
+  writtenTick?: number | undefined;
+  /** For `apply`: identifies the plan and the state of the repository that it was made against. */
+  planned?: string | undefined;
+  fileSecrets?: FileSecrets | undefined;
+  /**
+   * The estate's tick when the proposal was made. Without it, approvals use the digest of releases before 0.4.0, which
+   * covers only the effects as they are shown.
+   */
+  since?: number | undefined;
+  approvals: readonly Approval[];
+  /** For an emergency change: who has acknowledged it under which protection. `ended` is set once none is left. */
+  acknowledged?: readonly { protection: string; by: string; atMs: number }[];
+  ended?: { by: string; atMs: number; reason?: string | undefined; how?: Closing | undefined };
+};
+
+/** Proposals that are closed as a side effect of another write are neither withdrawn nor rejected. */
+export type Closing = 'withdrawn' | 'rejected';
+
+export type Proposal = Omit<ProposalRecord, 'about'> & About;
+
+export function readProposal({ about, ...record }: ProposalRecord): Proposal {
+  return { ...record, ...JSON.parse(about) };
+}
+
+/** Yields the proposals in one state, or all of them, newest first. */
+export async function* everyProposal(store: Store, state?: ProposalState): AsyncGenerator<Proposal> {
+  for await (const record of everyRow((page) => store.listProposals(state, page))) yield readProposal(record);
+}
+
+export function readOpenProposals(store: Store): Promise<Proposal[]> {
+  return Array.fromAsync(everyProposal(store, 'open'));
+}
