@@ -209,9 +209,9 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
         /password: !secret/u,
         `password: ${SECRET}`,
         2,
-        /web\.yaml:5: nginx:password looks like a secret, because it replaces one/u,
+        /web\.yaml:5: nginx:password replaces a secret with a plain value/u,
       ],
-      [/cookie: !generate\n.*/u, 'cookie: typed-over', 7, /web\.yaml:\d+: nginx:cookie looks like a secret/u],
+      [/cookie: !generate\n.*/u, 'cookie: typed-over', 7, /web\.yaml:\d+: nginx:cookie replaces a secret/u],
       ['user: www', 'user: !ref nobody:name', 7, /would break references/u],
       ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],
     ] as const) {

@@ -66,7 +66,7 @@ export function testGitSecrets(repository: Repository): void {
     );
     const was = await received();
     assert.deepEqual([was.shop?.token, was.vendor], [KEY, `${KEY}-2`]);
-    assert.match(await run(`proposal get ${whole.id}`), /closed/u);
+    assert.match(await run(`proposal get ${whole.id}`), /state +closed.*outcome +secret used/su);
     assert.match(await run('history vendor --collection pay'), /with a secret from dev/u);
 
     git('rm', '--quiet', PAY, MINION);
@@ -97,14 +97,17 @@ export function testGitSecrets(repository: Repository): void {
       `max_deletions: 0\nmoved:\n  - ${entry}\n  - {from: "collection pay shop:token", to: "collection billing shop:api_key"}`,
     );
     commit('Rename payments');
-    const id = proposalIn(await applyInCi(9));
+    const said = await applyInCi(9);
+    assert.match(said, /Someone with secret:reveal runs: colonnade proposal apply/u);
+    const id = proposalIn(said);
     assert.match(await repository.runApplyJob(`colonnade proposal apply ${id}`), /^4 .*secret:reveal/su);
     assert.match(
       await run(`proposal get ${id}`),
-      /vendor in collection pay moves to vendor in collection billing/u,
+      /vendor in collection pay moves to vendor in collection billing.*pay is renamed to billing/su,
     );
     assert.deepEqual(await received(), was);
-    await run(`proposal apply ${id}`);
+    await run(`proposal apply ${id} --yes`);
+    assert.match(await run(`proposal get ${id}`), /vendor in collection pay moves to/u);
     const { token, ...others } = was.shop ?? {};
     assert.deepEqual(await received(), { ...was, shop: { ...others, api_key: token } });
     edit(SETTINGS, 'max_deletions: 0\n', '');
@@ -154,8 +157,12 @@ export function testGitSecrets(repository: Repository): void {
       commit('Replace the vendor key');
       const id = proposalIn(await run('apply estate', 9));
       assert.match(
+        await run(`proposal get ${id}`),
+        /the secret that dev proposed.*dev supplied a secret.*\(from second\)/su,
+      );
+      assert.match(
         await run(`proposal approve ${id} --yes`, 4, asEditor()),
-        /the secret that dev proposed.*dev supplied a secret.*you supplied one of its secrets/su,
+        /^colonnade: you supplied one of its secrets/u,
       );
       await review();
       assert.equal((await received()).vendor, `${KEY}-bad`);
@@ -167,14 +174,17 @@ export function testGitSecrets(repository: Repository): void {
 
       revert();
       const plan = await run('plan estate');
-      const earlier = /vendor in collection billing keeps the newer secret .*?"(!sealed \w+)"/u.exec(
-        plan,
-      )?.[1];
+      const earlier =
+        /vendor in collection billing keeps the newer secret from dev, .*?"(!sealed \w+)"/u.exec(plan)?.[1];
       edit(BILLING, /vendor: !secret */u, `vendor: ${earlier ?? assert.fail(plan)}`);
       edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
       configure('drop_generated: ["shop:login"]');
       commit('Bring back the key, and drop the login');
+      const restoring = proposalIn(await run('apply estate', 9));
+      assert.match(await run(`proposal approve ${restoring} --yes`, 4, asEditor()), /you supplied/u);
       const removal = await review();
+      assert.match(await run(`proposal get ${restoring}`), /vendor .* is restored .* supplied by dev/u);
+      assert.match(await run('history vendor --collection billing'), /with a restored secret from dev/u);
       assert.match(removal, /Secrets that are removed\n +- shop:login .*Warning: this plan removes/su);
       assert.doesNotMatch(removal, /shop in collection billing: colonnade pillar reveal/u);
       assert.equal((await received()).vendor, was.vendor);
@@ -311,6 +321,29 @@ export function testGitSecrets(repository: Repository): void {
     await run(`proposal approve ${id} --apply --yes`, 0, asLead);
     assert.equal((await received()).app?.secret_key, api_key);
     await run("protection delete billing --yes --emergency --reason 'The test is over'");
+  });
+
+  soakTest('a protected collection is renamed by widening its protection for a while', async () => {
+    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
+    const approve = (said: string) =>
+      run(`proposal approve ${proposalIn(said)} --apply --yes --reason Fine`, 0, asSecond);
+    const protect = async (what: string) =>
+      approve(await run(`protection set live ${what} --approver second --propose --reason Rename`, 9));
+    save('estate/collections/old.yaml', 'pillars:\n  port: 1\n');
+    commit('Add a collection');
+    await run('apply estate');
+    await run('protection set live --collection old --approver second');
+    git('mv', 'estate/collections/old.yaml', 'estate/collections/new.yaml');
+    edit(SETTINGS, /^moved:.*(?:\n +- .*)*/mu, 'moved: [{from: "collection old", to: "collection new"}]');
+    commit('Rename the collection');
+    assert.match(await run('plan estate', 7), /colonnade protection set live --base --propose/u);
+    await protect('--base');
+    assert.match(await approve(await run('apply estate', 9)), /old is renamed to new/u);
+    await protect('--collection new');
+    const proposed = await run('pillar set port --collection new --value 2 --propose --reason Port', 9);
+    assert.match(await approve(proposed), /the repository main owns port, so applying this causes drift/u);
+    assert.match(await run(`proposal get ${proposalIn(proposed)}`), /approved +by second, at \S+: Fine/u);
+    await run("protection delete live --yes --emergency --reason 'The test is over'");
   });
 
   soakTest("a repository cannot restore the secrets of another tree's deleted collection", async () => {

@@ -648,7 +648,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await run('admin', 'pillar set workers --collection linux --value 64 --emergency --reason Calmer');
     assert.match(
       await run('author', 'plan estate', 5),
-      /was changed in an emergency by night .*: Outage; then changed in an emergency by \S+ .*: Calmer/u,
+      /was changed in an emergency by night .*, proposal \w+, [\w ]*acknowledged.*: Outage; then changed in an emergency by \S+ .*: Calmer/u,
     );
     await run('admin', 'repository delete main --yes --emergency --reason Gone');
     await run('admin', 'repository create main --all', 5);

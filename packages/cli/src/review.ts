@@ -40,15 +40,28 @@ export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode |
   return way;
 }
 
-/** @returns the exit code */
-export async function tellProposed({ out, json }: Session, { proposal }: ProposalCreated): Promise<number> {
+/**
+ * @param lacking a permission that applying the proposal needs, and that its author doesn't have
+ * @returns the exit code
+ */
+export async function tellProposed(
+  { out, json }: Session,
+  { proposal }: ProposalCreated,
+  lacking?: string,
+): Promise<number> {
   const { id, protections } = proposal;
   if (json) await out.json(proposal);
   else await out.line(escapeLine(`Nothing was written. Proposal ${id} is pending.`));
-  if (protections.length === 0)
-    out.note(`It needs no approval. To apply it, run: colonnade proposal apply ${id}`);
-  else
-    out.note(`An approver of ${protections.join(' and of ')} runs: colonnade proposal approve ${id} --apply`);
+  const approve = `An approver of ${protections.join(' and of ')} runs: colonnade proposal approve ${id}`;
+  const apply = `colonnade proposal apply ${id}`;
+  if (lacking === undefined)
+    out.note(
+      protections.length === 0 ? `It needs no approval. To apply it, run: ${apply}` : `${approve} --apply`,
+    );
+  else {
+    if (protections.length > 0) out.note(approve);
+    out.note(`${protections.length > 0 ? 'Then someone' : 'Someone'} with ${lacking} runs: ${apply}`);
+  }
   if (proposal.sealed !== undefined) tellSealed(out, proposal.sealed);
   return EXIT.proposed;
 }

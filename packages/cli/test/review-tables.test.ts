@@ -4,20 +4,24 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { runAsOnTerminal } from './in-process.ts';
+import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
 const AT = '2026-01-05T02:07:24.925Z';
 
-/** Runs a command on a terminal, against a server that gives every request the same answer. */
-async function shownFor(command: string, answer: object): Promise<string> {
+/** Runs a command, by default on a terminal, against a server that gives every request the same answer. */
+async function shownFor(command: string, answer: object, { isPiped = false } = {}): Promise<string> {
   await using server = http.createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const env = { COLONNADE_URL: url, COLONNADE_TOKEN: 'x' };
-  const { code, output } = await runAsOnTerminal(command.split(' '), { env, cwd: process.cwd() });
-  assert.equal(code, 0, output);
+  const ended = await (isPiped ? runInProcess : runAsOnTerminal)(command.split(' '), {
+    env,
+    cwd: process.cwd(),
+  });
+  const output = 'output' in ended ? ended.output : ended.stdout;
+  assert.equal(ended.code, 0, output);
   return stripVTControlCharacters(output);
 }
 
@@ -82,10 +86,59 @@ test("explain's heading doesn't name the owner of a collection", async () => {
   );
 });
 
-test('a rejected proposal is called rejected', async () => {
-  const ended = { by: 'lead', at: AT, reason: 'Too informal', how: 'rejected' };
-  const lists = { protections: [], changes: [], changes_more: 0, approvals: [] };
-  const proposal = { id: 'p1', state: 'closed', author: 'ed', reason: 'Hi', created_at: AT, ended, ...lists };
-  assert.match(await shownFor('proposal get p1', proposal), /^rejected +by lead, at \S+: Too informal$/mu);
+const PROPOSAL = {
+  id: 'p1',
+  state: 'closed',
+  author: 'ed',
+  reason: 'Hi',
+  created_at: AT,
+  protections: [],
+  changes: [],
+  changes_more: 0,
+  approvals: [],
+};
+
+test('a rejected proposal is called rejected, and keeps its state in a pipe', async () => {
+  const proposal = { ...PROPOSAL, ended: { by: 'lead', at: AT, reason: 'Too informal', how: 'rejected' } };
+  assert.match(
+    await shownFor('proposal get p1', proposal),
+    /^state +rejected$.*^rejected +by lead, at \S+: Too informal$/msu,
+  );
+  assert.match(
+    await shownFor('proposal get p1', proposal, { isPiped: true }),
+    /^state +closed$.*^outcome +rejected$/msu,
+  );
   assert.match(await shownFor('proposal list', { items: [proposal], next_cursor: null }), /^p1 +rejected /mu);
+});
+
+test('a proposal whose secret an apply stored is not called closed', async () => {
+  const proposal = { ...PROPOSAL, ended: { by: 'lead', at: AT, how: 'used' } };
+  assert.match(
+    await shownFor('proposal get p1', proposal),
+    /^state +secret used$.*^used +in an apply by lead/msu,
+  );
+  assert.match(
+    await shownFor('proposal list', { items: [proposal], next_cursor: null }),
+    /^p1 +secret used /mu,
+  );
+});
+
+test('an open proposal gives the reasons for its approvals, and names no author as an approver', async () => {
+  const need = { protection: 'prod', approvals: 1, approvers: ['lead', 'eve'], approved_by: [] };
+  const shown = await shownFor('proposal get p1', {
+    ...PROPOSAL,
+    state: 'open',
+    expires_at: '2999-01-01T00:00:00.000Z',
+    approvals: [{ by: 'ann', at: AT, digest: 'd', reason: 'Looks fine' }],
+    digest: 'd',
+    authors: ['ed', 'eve'],
+    needs: [need, { ...need, protection: 'keys', approvers: ['eve'] }],
+    notes: [],
+    problems: [],
+    may: { approve: false, apply: false, close: false },
+  });
+  assert.match(
+    shown,
+    /ann approved it at \S+: Looks fine\n.*prod needs 1 approval \(from lead\) and has none\.\n.*keys .* Too few/u,
+  );
 });

@@ -608,7 +608,10 @@ describe('under a protection', () => {
     await addCollection('kept');
     const run = await addRepository('kept');
     await protect('kept');
-    assert.match(JSON.stringify((await run('plan', [])).problems), /while the protection kept covers it/u);
+    assert.match(
+      JSON.stringify((await run('plan', [])).problems),
+      /"deletions".*while the protection kept covers it.*protection set kept --base/u,
+    );
     assert.equal((await run('apply', [])).code, 'unprocessable');
   });
 

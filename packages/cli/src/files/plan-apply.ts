@@ -4,6 +4,7 @@ import { placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, refusal } from '../errors.ts';
+import { tellProposed } from '../review.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
 import { concealSuspects } from './conceal.ts';
@@ -135,10 +136,16 @@ const applyCommand = defineCommand({
       { commit, after },
       { confirm: asks ? plan.digest : options.confirm },
     ).catch(async (thrown: unknown) => {
-      if (thrown instanceof ProposalCreated && !asks && !session.json)
-        await showPlan(session, plan, files, options);
-      throw thrown;
+      if (!(thrown instanceof ProposalCreated)) throw thrown;
+      if (!asks && !session.json) await showPlan(session, plan, files, options);
+      return thrown;
     });
+    if (done instanceof ProposalCreated)
+      return await tellProposed(
+        session,
+        done,
+        plan.outcome?.needs?.find(({ missing }) => missing)?.permission,
+      );
     if (!asks) await showPlan(session, done, files, options);
     if (!session.json) session.out.note(`Applied ${commit.slice(0, 12)} at clock ${done.clock}.`);
     return EXIT.ok;

@@ -181,11 +181,15 @@ function problemText({ code, file, line, detail }: PlacedPlan['problems'][number
   return `! ${escapeLine(`${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${place}${detail}`)}`;
 }
 
+function labelSecret({ secret, after = null }: Effects['changes'][number]): string {
+  return secret === 'lost' && typeof after !== 'object' ? '(no longer encrypted)' : `(secret ${secret})`;
+}
+
 /** Lists removed values first, then secrets. */
 function effectRows(
   { effects, outcome }: Pick<PlacedPlan, 'effects' | 'outcome'>,
   show: Show,
-  label = (secret: string) => `(secret ${secret})`,
+  label = labelSecret,
 ): Row[] {
   const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
   return (effects?.changes ?? [])
@@ -197,7 +201,7 @@ function effectRows(
         { before: outlineOfEffect(row.before), after: outlineOfEffect(row.after) },
         row.path,
       );
-      const what = [text, row.secret === undefined ? '' : label(row.secret)].join(' ').trim();
+      const what = [text, row.secret === undefined ? '' : label(row)].join(' ').trim();
       return { cells: [`${sign} ${pathText(row)}`, what, describeWho(row)], diff };
     });
 }

@@ -33,7 +33,7 @@ import {
   replacesSecret,
   type Suspect,
 } from './suspects.ts';
-import { refuseUnsealed } from './unsealed.ts';
+import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
 
 /** A folder's files after all the checks that can run without a server. */
 export type CheckedFiles = EstateFolder & {
@@ -189,7 +189,7 @@ export async function sendFiles(
   return {
     ...plan,
     problems: [...unsealed, ...problems],
-    notes: [...plan.notes, ...notes.slice(0, PROBLEMS_SHOWN)],
+    notes: [...plan.notes, ...[...noteUnsealed(plan, files), ...notes].slice(0, PROBLEMS_SHOWN)],
   };
 }
 

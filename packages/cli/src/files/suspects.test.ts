@@ -10,7 +10,7 @@ import { concealSuspects } from './conceal.ts';
 import { planMarkdown } from './plan-markdown.ts';
 import { viewPlan } from './plan-view.ts';
 import { findSuspects, heldIn, replacesSecret } from './suspects.ts';
-import { refuseUnsealed } from './unsealed.ts';
+import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
   ({ kind: 'pillar', name, form: fromPlain(value) }) as FileRecord;
@@ -110,7 +110,7 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
       affected: 1,
       changes: [
         { ...effect, path: 'motd', after: 'use hunter-1' },
-        { ...effect, path: 'override', before: SECRET_MASK, after: 'hunter-3' },
+        { ...effect, path: 'override', before: SECRET_MASK, after: 'hunter-3', secret: 'lost' as const },
       ],
       broken: [],
       more: false,
@@ -124,11 +124,18 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
   );
   const conceals = concealSuspects(plan, files);
   const markdown = planMarkdown(viewPlan({ ...plan, problems }, { values: true, conceals }));
-  assert.match(markdown, /db:root looks like a secret.*git's history/u);
+  assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
+  assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
   assert.deepEqual(refuseUnsealed(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
   const dropping = { ...files, settings: { drop_generated: ['db:root'] } };
   assert.deepEqual(refuseUnsealed(plan, dropping), []);
+  assert.deepEqual(noteUnsealed(plan, files), []);
+  for (const allowing of [dropping, { ...files, settings: { not_secret: ['db:root'] } }])
+    assert.match(
+      noteUnsealed(plan, allowing).join(),
+      /^db:root in collection shop .* will be stored unencrypted/u,
+    );
   const allowed = viewPlan(plan, { values: true, conceals: concealSuspects(plan, dropping) });
   assert.doesNotMatch(planMarkdown(allowed), /hunter/u);
   assert.deepEqual(refuseUnsealed({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files), []);

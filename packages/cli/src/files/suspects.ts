@@ -83,5 +83,5 @@ export function describeNew({ path }: Suspect): string {
 
 /** The reason for refusing a plain value in the place of a stored secret. */
 export function describeUnsealed({ path }: Pick<Suspect, 'path'>): string {
-  return `${path} looks like a secret, because it replaces one, but is not encrypted. ${IN_HISTORY}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${OTHERWISE}`;
+  return `${path} replaces a secret with a plain value. ${IN_HISTORY}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${OTHERWISE}`;
 }

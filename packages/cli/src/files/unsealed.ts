@@ -30,14 +30,27 @@ function membersOf(value: Value = null): (readonly [Step, Value])[] {
   return isMapping(value) && !isMarker(value) ? [...entriesOf(value)] : [];
 }
 
-/**
- * Returns a problem for each secret that the files replace with a plain value. Lists are skipped, because an item also
- * takes a secret's position when that secret is removed. So are the generated values that `drop_generated` lists.
- */
-export function refuseUnsealed(
-  { changes = [], problems }: PlacedPlan,
-  { folder, records, settings }: Pick<EstateFolder, 'records' | 'settings'> & { folder: string },
-): PlacedPlan['problems'] {
+type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
+
+/** Returns a problem for each secret that the files replace with a plain value, unless estate.yaml allows it. */
+export function refuseUnsealed(plan: PlacedPlan, files: Files): PlacedPlan['problems'] {
+  return listUnsealed(plan, files)
+    .filter(({ isAllowed }) => !isAllowed)
+    .map(({ code, place, field }) => ({ code, ...place, detail: describeUnsealed({ path: field }) }));
+}
+
+/** Returns a note for each such value that `not_secret` or `drop_generated` allows. */
+export function noteUnsealed(plan: PlacedPlan, files: Files): string[] {
+  return listUnsealed(plan, files)
+    .filter(({ isAllowed }) => isAllowed)
+    .map(
+      ({ field, scope }) =>
+        `${field} in ${scope} replaces a secret with a plain value. It will be stored unencrypted, and stays in git's history.`,
+    );
+}
+
+/** Lists are skipped, because an item also takes a secret's position when that secret is removed. */
+function listUnsealed({ changes = [], problems }: PlacedPlan, { folder, records, settings }: Files) {
   // The value may have been sealed since the last pull, and then the advice is to pull.
   if (problems.some(({ code }) => code === 'drift')) return [];
   return changes.flatMap((row) => {
@@ -53,11 +66,13 @@ export function refuseUnsealed(
     return found.flatMap(({ steps }) => {
       const field = [...keys, ...steps];
       const whole = writeReference(name, field);
+      if (/:\d+(?::|$)/u.test(whole)) return [];
       const paths = [...field.map((_, length) => writeReference(name, field.slice(0, length))), whole];
-      if (/:\d+(?::|$)/u.test(whole) || paths.some((one) => isListed(one, settings))) return [];
-      if (paths.some((one) => settings?.drop_generated?.includes(one))) return [];
+      const isAllowed = paths.some(
+        (one) => isListed(one, settings) || settings?.drop_generated?.includes(one),
+      );
       const place = placed && { file: path.join(folder, placed.file), line: placed.line(field.map(String)) };
-      return [{ code, ...place, detail: describeUnsealed({ path: whole }) }];
+      return [{ code, place, scope: row.scope, field: whole, isAllowed }];
     });
   });
 }

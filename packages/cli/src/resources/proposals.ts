@@ -9,18 +9,21 @@ import {
   zProposalView,
 } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
-import { defineCommand } from '../command.ts';
+import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { checkDigest } from '../files/digest.ts';
 import { planText, viewChanges, viewSecrets, viewWholePillars, warningOf } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, showLines, textOf } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 
 type Proposal = Answer<'GET /proposals/:id'>;
 
 const args = { id: { help: 'proposal' } } as const;
+/** Lets scripts pass --yes to every decision on a proposal. */
+const NEVER_ASKS = { yes: { short: 'y', help: 'has no effect, because this command does not ask' } } as const;
+
 export const PROPOSALS = [
   apiCommand('proposal list', {
     group: 'approve or reject changes that are waiting for a second person',
@@ -71,10 +74,12 @@ export const PROPOSALS = [
       const api = session.api();
       const proposal = await api.call('GET /proposals/:id', { params });
       const plan = await api.call('GET /proposals/:id/effects', { params });
-      if (!session.json) await showProposal(session, proposal, plan);
+      if (!session.json && plan.may.approve) await showProposal(session, proposal, plan);
       if (plan.may.approve && options.confirm === undefined) await confirm('approve this', options.yes);
       const body = { digest: options.confirm ?? plan.digest };
       const approved = await api.call('POST /proposals/:id/approve', { params, body });
+      // A repeated approval succeeds although it is not offered. Any other is refused, without printing the plan.
+      if (!session.json && !plan.may.approve) await showProposal(session, proposal, plan);
       const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
       const isReady = now?.needs.every(({ approvals, approved_by }) => approved_by.length >= approvals);
       const last = isReady ? await api.call('POST /proposals/:id/apply', { params }) : approved;
@@ -86,16 +91,22 @@ export const PROPOSALS = [
       return isReady === false ? EXIT.proposed : EXIT.ok;
     },
   }),
-  apiCommand('proposal apply', {
-    summary: 'apply an approved proposal, as its author or an approver',
-    args,
-    examples: [['proposal apply 0my5sy05jf91', 'once it has enough approvals']],
-    calls: 'POST /proposals/:id/apply',
-    fields: proposalFields,
-  }),
+  confirmingMoves(
+    apiCommand('proposal apply', {
+      summary: 'apply an approved proposal, as its author or an approver',
+      details:
+        'If it moves secrets and needs no approval, a terminal shows the plan and asks for confirmation.',
+      args,
+      options: { yes: { short: 'y', help: 'do not ask for confirmation on a terminal' } },
+      examples: [['proposal apply 0my5sy05jf91', 'once it has enough approvals']],
+      calls: 'POST /proposals/:id/apply',
+      fields: proposalFields,
+    }),
+  ),
   apiCommand('proposal close', {
     summary: 'withdraw your own proposal, or reject someone else’s',
     args,
+    options: NEVER_ASKS,
     examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'close it and discard its values']],
     calls: 'POST /proposals/:id/close',
     fields: proposalFields,
@@ -103,11 +114,30 @@ export const PROPOSALS = [
   apiCommand('proposal acknowledge', {
     summary: 'acknowledge someone else’s emergency write under each protection that you approve for',
     args,
+    options: NEVER_ASKS,
     examples: [['proposal acknowledge 0my5sy05jf91', 'after reviewing what changed']],
     calls: 'POST /proposals/:id/acknowledge',
     fields: proposalFields,
   }),
 ];
+
+/** Without a protection, the person who applies a move of secrets is its only reviewer. */
+function confirmingMoves(command: Command): Command {
+  return {
+    ...command,
+    async run(session, given) {
+      if (canAsk() && !session.json && given.options.yes !== true) {
+        const { proposal, plan } = await readProposal(session, { id: String(given.args.id) });
+        const movesSecrets = plan?.outcome?.secrets?.some(({ op }) => op === 'move');
+        if (movesSecrets && plan?.may.apply && plan.needs.length === 0) {
+          await showProposal(session, proposal, plan);
+          await confirm('apply this', false);
+        }
+      }
+      await command.run(session, given);
+    },
+  };
+}
 
 async function readProposal(session: Session, params: { id: string }) {
   const proposal = await session.api().call('GET /proposals/:id', { params });
@@ -153,14 +183,15 @@ async function showProposal(
 }
 
 async function showEnded(session: Session, proposal: Proposal): Promise<void> {
-  const ending = session.isForPerson ? (proposal.ended?.how ?? proposal.state) : 'ended';
-  const fields = (one: Proposal) =>
-    proposalFields(one).map(([name, text]): Field => [name === 'ended' && one.ended ? ending : name, text]);
+  const fields = (one: Proposal) => endedFields(one, session.isForPerson);
   if (proposal.written === undefined) return await show(session, proposal, fields);
   await show(session, proposal, (one) => fields({ ...one, changes: [], changes_more: 0n }));
   const { written } = decodeTree(tolerant(zProposalView), proposal);
   const skipped = (written?.skipped ?? []).map((problem) => `! ${escapeLine(problem)}`);
   const sections = [
+    ...viewSecrets({
+      outcome: { coverage: [], secrets: written?.secrets, secrets_more: written?.secrets_more },
+    }),
     ...viewChanges(written ?? {}, { values: true }),
     { title: 'Skipped checks', lines: skipped, more: 0 },
   ];
@@ -170,6 +201,19 @@ async function showEnded(session: Session, proposal: Proposal): Promise<void> {
   await session.out.line(
     planText({ sections: sections.filter(({ lines }) => lines.length > 0), summary, digest: undefined }),
   );
+}
+
+/** Scripts compare `state`, so a pipe keeps it and gets the way that the proposal was closed in a row of its own. */
+function endedFields(proposal: Proposal, isForPerson: boolean): Field[] {
+  const { ended, state } = proposal;
+  const fields = proposalFields(proposal, { withReasons: true });
+  if (!isForPerson)
+    return ended?.how === undefined ? fields : [...fields, ['outcome', stateInWords(proposal)]];
+  return fields.map(([name, text]): Field => {
+    if (name === 'state' && state !== 'open') return [name, stateInWords(proposal)];
+    if (name !== 'ended' || ended === undefined) return [name, text];
+    return ended.how === 'used' ? ['used', `in an apply ${text}`] : [ended.how ?? state, text];
+  });
 }
 
 function viewNewlyProtected({ newly_protected: effects }: ProposalPlan) {
@@ -186,15 +230,19 @@ function revealCommands(id: string, { secrets = [] }: ProposalPlan): string[] {
   );
 }
 
-function summaryOf(proposal: Proposal, { digest, needs, problems, effects, notes }: ProposalPlan): string {
+function summaryOf(proposal: Proposal, plan: ProposalPlan): string {
+  const { digest, needs, problems, effects, notes, authors = [proposal.author] } = plan;
   if (problems.length > 0) return 'It cannot be applied.';
   const lines = needs.map(({ protection, approvals, approvers, approved_by: given }) => {
     const has = given.length === 0 ? 'none' : `been approved by ${given.join(' and ')}`;
-    const type = approvals < approvers.length ? 'disjunction' : 'conjunction';
-    const from = new Intl.ListFormat('en', { type }).format(approvers);
-    const caveat = type === 'disjunction' ? " An author's approval doesn't count." : '';
+    const eligible = approvers.filter((name) => !authors.includes(name));
+    const type = approvals < eligible.length ? 'disjunction' : 'conjunction';
+    const from =
+      eligible.length === 0 ? '' : ` (from ${new Intl.ListFormat('en', { type }).format(eligible)})`;
+    const isStuck = eligible.length < Math.min(approvals, approvers.length);
+    const caveat = isStuck ? ' Too few of its approvers are left, because an author cannot approve.' : '';
     return escapeLine(
-      `Protection ${protection} needs ${quantity(approvals, 'approval')} (from ${from}) and has ${has}.${caveat}`,
+      `Protection ${protection} needs ${quantity(approvals, 'approval')}${from} and has ${has}.${caveat}`,
     );
   });
   const lapsed = proposal.approvals
@@ -202,11 +250,17 @@ function summaryOf(proposal: Proposal, { digest, needs, problems, effects, notes
     .map(({ by, at }) =>
       escapeLine(`${by} approved an earlier plan at ${at}. That approval no longer counts.`),
     );
+  const reasons = proposal.approvals
+    .filter((one) => one.digest === digest && one.reason !== undefined)
+    .map(({ by, at, reason }) => escapeLine(`${by} approved it at ${at}: ${reason}`));
   const reach =
     effects?.affected === 0 && notes.length === 0
       ? ['It does not change the pillar of any current minion.']
       : [];
-  return [...reach, ...(lines.length === 0 ? ['No protection holds it.'] : [...lapsed, ...lines])].join('\n');
+  return [
+    ...reach,
+    ...(lines.length === 0 ? ['No protection holds it.'] : [...lapsed, ...reasons, ...lines]),
+  ].join('\n');
 }
 
 function stateText({ state, waiting, outdated }: Proposal): string {
@@ -217,7 +271,7 @@ function stateText({ state, waiting, outdated }: Proposal): string {
 function stateInWords(proposal: Proposal): string {
   const { state, waiting, ended } = proposal;
   if (state === 'overridden') return waiting ? 'emergency, not acknowledged' : 'emergency';
-  return ended?.how ?? stateText(proposal);
+  return ended?.how === 'used' ? 'secret used' : (ended?.how ?? stateText(proposal));
 }
 
 function stateWithExpiry(proposal: Proposal): string {
@@ -245,7 +299,7 @@ function headFields(proposal: Proposal): Field[] {
   ];
 }
 
-function proposalFields(proposal: Proposal): Field[] {
+function proposalFields(proposal: Proposal, { withReasons = false } = {}): Field[] {
   const { state, changes, changes_more: more, approvals, ended } = proposal;
   const end =
     ended && `by ${ended.by}, at ${ended.at}${ended.reason === undefined ? '' : `: ${ended.reason}`}`;
@@ -259,7 +313,12 @@ function proposalFields(proposal: Proposal): Field[] {
       ? [['values', `shown by "colonnade proposal get ${proposal.id}"`] as const]
       : []),
     ...(proposal.unacknowledged ?? []).map((id): Field => ['waiting for', `an approver of ${id}`]),
-    ...approvals.map(({ by, at }): Field => ['approved', `by ${by}, at ${at}`]),
+    ...approvals.map(
+      ({ by, at, reason }): Field => [
+        'approved',
+        `by ${by}, at ${at}${withReasons && reason ? `: ${reason}` : ''}`,
+      ],
+    ),
     [state === 'overridden' ? 'acknowledged' : 'ended', textOf(end ?? closedBySeal)],
   ];
 }

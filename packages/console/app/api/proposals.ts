@@ -25,12 +25,12 @@ async function readInState(state: ProposalState, signal: AbortSignal): Promise<P
 }
 
 /**
- * Reads the waiting proposals that the user can act on, each with the available action. No plans are computed.
+ * Reads the waiting proposals, each with the action that the user can take, if any. No plans are computed.
  * @throws ApiError
  */
-export async function readActionableProposals(
+export async function readProposalTurns(
   signal: AbortSignal,
-): Promise<{ proposal: ProposalView; turn: string }[]> {
+): Promise<{ proposal: ProposalView; turn: string | undefined }[]> {
   const waiting = await readWaiting(signal);
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
   const turnOf = ({ author, state, approvals, protections: ids }: ProposalView) => {
@@ -41,8 +41,5 @@ export async function readActionableProposals(
     if (isApproved && (isApprover || isUser(author))) return 'Apply';
     return isApprover && !isUser(author) && !approvals.some(({ by }) => isUser(by)) ? 'Approve' : undefined;
   };
-  return waiting.flatMap((proposal) => {
-    const turn = turnOf(proposal);
-    return turn === undefined ? [] : [{ proposal, turn }];
-  });
+  return waiting.map((proposal) => ({ proposal, turn: turnOf(proposal) }));
 }

@@ -39,7 +39,9 @@ export const zProposalView = z.strictObject({
   changes: z.array(zChangeRow.pick({ op: true, kind: true, scope: true, path: true })),
   changes_more: int(),
   /** An approval counts only while its digest matches the current plan. */
-  approvals: z.array(z.strictObject({ by: z.string(), at: zTime, digest: z.string() })),
+  approvals: z.array(
+    z.strictObject({ by: z.string(), at: zTime, digest: z.string(), reason: z.string().optional() }),
+  ),
   repository: z.string().optional(),
   commit: z.string().optional(),
   /** The new secrets of a proposal for one pillar. A repository's files can take each of them with `!sealed ID`. */
@@ -52,7 +54,8 @@ export const zProposalView = z.strictObject({
     .optional(),
   /**
    * The user who applied, closed or acknowledged the proposal. Absent if it was closed automatically because a pillar
-   * was encrypted or purged. `how` is `withdrawn` or `rejected` if someone asked to close it.
+   * was encrypted or purged. `how` is `withdrawn` or `rejected` if someone asked to close it, and `used` if
+   * an apply of files stored its secrets.
    */
   ended: z
     .strictObject({ by: z.string(), at: zTime, reason: z.string().optional(), how: z.string().optional() })
@@ -60,9 +63,15 @@ export const zProposalView = z.strictObject({
   /**
    * The writes of an applied proposal or an emergency. Only `GET /proposals/:id` returns this. A row has no values if the
    * history no longer has them. `skipped` describes the problems for which an ordinary write would have been refused.
+   * For files, `secrets` says which ones were removed, restored, moved or taken from a proposal.
    */
   written: z
-    .strictObject({ changes: z.array(zChangeRow), changes_more: int(), skipped: z.array(z.string()) })
+    .strictObject({
+      changes: z.array(zChangeRow),
+      changes_more: int(),
+      skipped: z.array(z.string()),
+      ...zPlanOutcome.pick({ secrets: true, secrets_more: true }).shape,
+    })
     .optional(),
   clock: int(),
 });
@@ -96,6 +105,8 @@ export const zProposalPlan = z.strictObject({
     )
     .optional(),
   outcome: zPlanOutcome.optional(),
+  /** The author, and anyone who supplied one of the secrets. Their approvals don't count. */
+  authors: z.array(z.string()).optional(),
   /** The protections that currently apply. `approved_by` lists the approvals that count. */
   needs: z.array(
     z.strictObject({

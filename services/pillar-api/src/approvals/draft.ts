@@ -36,7 +36,7 @@ export function nameChanges(rows: readonly ChangeRow[], more = 0): Pick<Proposal
 }
 
 export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: ProposalState): Proposal {
-  const { content, more, author, protections, repository, commit, planned, fileSecrets } = draft;
+  const { content, more, author, protections, repository, commit, planned, fileSecrets, renames } = draft;
   const { mutations } = content;
   const createdAtMs = Date.now();
   return {
@@ -56,6 +56,7 @@ export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: P
     commit,
     planned,
     fileSecrets,
+    renames,
   };
 }
 

@@ -32,11 +32,11 @@ const PURGES_HISTORY =
 
 export async function notesOnProposal(
   parts: Parts,
-  { fileSecrets, planned }: Proposal,
+  { fileSecrets, planned, renames }: Proposal,
   mutations: readonly Mutation[],
 ): Promise<string[]> {
   const { store } = parts.estate;
-  const notes = new Set<string>();
+  const notes = new Set(renames);
   for (const name of nameSuppliers(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
   for (const one of mutations) {

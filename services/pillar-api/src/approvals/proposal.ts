@@ -98,10 +98,11 @@ export function viewProposal(proposal: Proposal): ProposalView {
     unacknowledged: state === 'overridden' ? unacknowledged(proposal).map((one) => one.id) : undefined,
     changes,
     changes_more: proposal.changesMore,
-    approvals: proposal.approvals.map(({ person, digest, atMs }) => ({
+    approvals: proposal.approvals.map(({ person, digest, atMs, reason: why }) => ({
       by: nameOf(person),
       at: viewTime(atMs),
       digest,
+      reason: why,
     })),
     repository,
     commit,

@@ -38,7 +38,7 @@ export function refuseApproval(
     );
   if (protections.some((one) => authors.some((other) => isSamePerson(one, other, person))))
     return forbid(
-      'you supplied one of its secrets, so you count as an author, and someone else must do this',
+      'you supplied one of its secrets, so you count as an author, and someone else must review it',
     );
   const awaited = protections.find(({ awaits }) => awaits !== undefined);
   if (awaited !== undefined)

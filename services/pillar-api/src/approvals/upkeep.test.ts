@@ -6,10 +6,14 @@ import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
+import { withSecrets } from '../git/file-secrets.ts';
+import { warnOfDrift } from '../git/owners.ts';
+import { createSupplierSearch } from '../git/suppliers.ts';
+import { sealedIds } from '../secrets/sealed-ids.ts';
 import { createEmergencySearch } from './emergencies.ts';
 import { compareWithPresent } from './outdated.ts';
 import { newProposalId, type Proposal, putProposal } from './proposal.ts';
-import { removeEnded } from './upkeep.ts';
+import { closeReplaced, removeEnded } from './upkeep.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
@@ -22,7 +26,13 @@ async function openEstate(owned: AsyncDisposableStack) {
   });
   await write({ by: 'admin', mutations: [{ kind: 'reviews.switch', isOn: true }] });
   /** Stores a proposal that was made, and perhaps ended, this many days ago. */
-  async function add(reason: string, state: ProposalState, made: number, ended?: number): Promise<void> {
+  async function add(
+    reason: string,
+    state: ProposalState,
+    made: number,
+    ended?: number,
+    more: Partial<Proposal> = {},
+  ): Promise<void> {
     const proposal = {
       id: newProposalId(daysAgo(made)),
       state,
@@ -33,6 +43,7 @@ async function openEstate(owned: AsyncDisposableStack) {
       author: { tokens: [{ id: 'ann', sub: 'ann', tick: 1 }] },
       expiresAtMs: daysAgo(made - 7),
       ended: ended === undefined ? undefined : { by: 'lead', atMs: daysAgo(ended) },
+      ...more,
     } as unknown as Proposal;
     await write({ by: 'ann', ...putProposal(proposal, { type: 'proposal.created', by: 'ann' }) });
   }
@@ -84,4 +95,57 @@ test('a proposal is outdated once the key version of its secrets is barred', asy
   assert.equal(await why(), undefined);
   await store.closeKids(['v1']);
   assert.equal(await why(), 'its secrets are encrypted with the barred key version v1');
+});
+
+const SECRET = {
+  pid: 'key',
+  ...rootTarget,
+  name: 'key',
+  value: fromPlain({ $enc: { kid: 'v1', ct_b64: 'AA' } }),
+  isSecret: true,
+};
+
+test('a secret is traced to the person who proposed or wrote it, and its proposal ends as used', async () => {
+  await using owned = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(owned);
+  const mutations = [{ kind: 'pillar.create', record: SECRET }] as const;
+  const { clock } = await store.write({ by: 'eve', mutations, events: [], atMs: 1 });
+  const { id } = sealedIds(SECRET)[0] ?? assert.fail();
+  const find = (wanted: string) => createSupplierSearch(store)({ pid: 'key', tick: clock.tick }, wanted);
+  assert.equal((await find(id))?.tokens[0].sub, 'eve');
+  assert.equal(await find('unknown'), undefined);
+
+  await add('a key', 'open', 1, undefined, {
+    sealed: { pillarenv: 'base', name: 'key', fields: [{ id, path: '' }] },
+  });
+  const events = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
+  await closeReplaced(
+    { estate: { store, write }, events },
+    { repository: 'main', commit: 'abc', by: 'lead', atMs: 1 },
+  );
+  const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
+  assert.deepEqual(
+    rows.map((one) => readProposal(one).ended?.how),
+    ['used'],
+  );
+  const restored = { op: 'restore', supplier: await find(id) };
+  assert.equal(withSecrets('Revert', [restored] as never), 'Revert, with a restored secret from ann');
+});
+
+test('a proposal warns of drift only if a repository owns its pillar', async () => {
+  await using owned = new AsyncDisposableStack();
+  const { store } = await openEstate(owned);
+  const warnings = () => warnOfDrift(store, [{ kind: 'pillar.create', record: SECRET }]);
+  assert.deepEqual(await warnings(), []);
+  const record = { id: 'main', owner: 'admin', owns: [{ kind: 'all' } as const], trusts: [] };
+  await store.write({
+    by: 'admin',
+    mutations: [{ kind: 'repository.put', expect: 'absent', record }],
+    events: [],
+    atMs: 1,
+  });
+  assert.match(
+    (await warnings())[0]?.detail ?? '',
+    /the repository main owns key, so applying this causes drift/u,
+  );
 });

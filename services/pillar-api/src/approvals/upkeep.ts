@@ -1,7 +1,7 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
-import { readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
+import { type Closing, readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { Events } from '../telemetry.ts';
 import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
@@ -12,8 +12,14 @@ const SELF = 'pillar-api';
 /** The number of proposals that one transaction removes. */
 const REMOVED_AT_ONCE = 100;
 
-export async function close({ write }: Parts, proposal: Proposal, by: string, reason: string): Promise<void> {
-  const closed = endProposal(proposal, 'closed', by, reason);
+export async function close(
+  { write }: Parts,
+  proposal: Proposal,
+  by: string,
+  reason: string,
+  how?: Closing,
+): Promise<void> {
+  const closed = endProposal(proposal, 'closed', by, reason, how);
   await write({ by, ...putProposal(closed, { type: 'proposal.closed', by }) });
 }
 
@@ -44,7 +50,7 @@ export async function closeReplaced(
     const [pillar] = await estate.store.pickPillars({ pillarenv: [pillarenv], name: [name] });
     const stored = new Set(sealedIds(pillar).map(({ id }) => id));
     if (fields.every(({ id }) => stored.has(id)))
-      await close(estate, proposal, by, `its secret was stored by the apply of ${commit}`);
+      await close(estate, proposal, by, `its secret was stored by the apply of ${commit}`, 'used');
   };
   for (const proposal of (await readOpenProposals(estate.store).catch(log)) ?? [])
     await closeIfReplaced(proposal).catch(log);

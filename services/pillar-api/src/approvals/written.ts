@@ -66,7 +66,14 @@ export async function readWritten(
   const named = changes.filter((one) => !found.has(keyOf(one))).map((one) => ({ ...one, secret: false }));
   const shown = showRows([...rows, ...named]).changes;
   const total = Math.max(changes.length + changesMore, rows.length + named.length);
-  return { changes: shown, changes_more: total - shown.length, skipped: [...trace.skipped] };
+  const { secrets, secrets_more } = (readsAll && proposal.fileSecrets) || {};
+  return {
+    changes: shown,
+    changes_more: total - shown.length,
+    skipped: [...trace.skipped],
+    secrets,
+    secrets_more,
+  };
 }
 
 /** Returns a pillar before and after a tick, or undefined if the history no longer has both values. */

@@ -51,7 +51,7 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
     async submit(
       change: Change,
       previewed: Outcome,
-      files?: Pick<Offered, 'repository' | 'commit' | 'planned' | 'fileSecrets'>,
+      files?: Pick<Offered, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
       for (const one of previewed.ruled.mutations)

@@ -41,12 +41,13 @@ export async function predictHolds(
   const faults = protections
     .filter(({ collection }) => collection !== undefined && !fleets[1].collections.has(collection))
     .map(({ id, collection }) => {
-      const why = `the collection ${collection} cannot be deleted while the protection ${id} covers it; delete the protection first`;
-      return faultOf(new ColonnadeError('conflict', why));
+      const why = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
+      const steps = `To keep its minions protected, have an admin widen the protection with "colonnade protection set ${id} --base --propose" and its other options. Once that is applied, apply this change, and then narrow the protection again with --collection`;
+      return faultOf(new ColonnadeError('conflict', `${why}. ${steps}`), 'deletion');
     });
   return { held: (await findHits(protections, touched, store)).map(({ protection }) => protection), faults };
 }
 
-function faultOf(error: ColonnadeError): Fault {
-  return { check: 'protection', isRefused: true, detail: error.message, error };
+function faultOf(error: ColonnadeError, check: Fault['check'] = 'protection'): Fault {
+  return { check, isRefused: true, detail: error.message, error };
 }

@@ -97,7 +97,7 @@ export type PillarChange = {
 
 /** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
 export type Fault = {
-  check: Check | 'record' | 'recipes' | 'protection';
+  check: Check | 'record' | 'recipes' | 'protection' | 'deletion';
   isRefused: boolean;
   detail: string;
   error: ColonnadeError;
@@ -150,11 +150,13 @@ export type Offered = {
   planned?: string;
   /** Set for an apply that has something to say about secrets. */
   fileSecrets?: FileSecrets | undefined;
+  /** For an apply: a sentence for each collection that it renames. */
+  renames?: readonly string[] | undefined;
 };
 
 /** The facts about secrets that a plan of files knows, and that its mutations don't show. */
 export type FileSecrets = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
-  /** The people who proposed the secrets that the files take. They count as authors. */
+  /** The people who supplied the secrets that the files take or restore. They count as authors. */
   suppliers: readonly Person[];
   /** The IDs of the first generated values that are restored or moved, and so are not new. */
   reused: readonly string[];

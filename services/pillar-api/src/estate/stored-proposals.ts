@@ -7,7 +7,7 @@ import { everyRow } from './estate.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 
-type Approval = { person: Person; digest: string; atMs: number };
+type Approval = { person: Person; digest: string; atMs: number; reason?: string | undefined };
 
 /** The details needed to show a write later, once the proposal's content is gone. */
 export type Trace = {
@@ -36,6 +36,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
   /** For `apply`: identifies the plan and the state of the repository that it was made against. */
   planned?: string | undefined;
   fileSecrets?: FileSecrets | undefined;
+  renames?: readonly string[] | undefined;
   /**
    * The estate's tick when the proposal was made. Without it, approvals use the digest of releases before 0.4.0, which
    * covers only the effects as they are shown.
@@ -47,8 +48,8 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
   ended?: { by: string; atMs: number; reason?: string | undefined; how?: Closing | undefined };
 };
 
-/** Proposals that are closed as a side effect of another write are neither withdrawn nor rejected. */
-export type Closing = 'withdrawn' | 'rejected';
+/** `used` means that an apply stored the proposal's secrets. Other side effects close a proposal without any of these. */
+export type Closing = 'withdrawn' | 'rejected' | 'used';
 
 export type Proposal = Omit<ProposalRecord, 'about'> & About;
 

@@ -22,7 +22,7 @@ import { readChanges } from '../estate/read-snapshot.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';
 import { gatherLocal } from './assemble.ts';
-import { summarizeSecrets, withSuppliers } from './file-secrets.ts';
+import { summarizeSecrets, withSecrets } from './file-secrets.ts';
 import { type FileStep, type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
 
 type ApplyAsk = Omit<PlanAsk, 'repository'> & {
@@ -62,11 +62,10 @@ export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan>
     annotate({ [AUDIT_DIGEST]: plan.report.digest });
     checkPlan(plan.report, ask.confirm);
     if (plan.steps.length === 0 && ask.commit === ask.repository.appliedCommit) return plan.report;
-    const secrets = summarizeSecrets(
-      plan.report,
-      plan.steps.flatMap(({ origins = [] }) => origins),
-    );
-    if (secrets?.suppliers.length) annotate({ [AUDIT_REASON]: withSuppliers(reason, secrets) });
+    const origins = plan.steps.flatMap((step) => step.origins ?? []);
+    const secrets = summarizeSecrets(plan.report, origins);
+    const told = withSecrets(reason, origins);
+    if (told !== reason) annotate({ [AUDIT_REASON]: told });
     try {
       const applied = {
         repository: ask.repository.id,
@@ -143,7 +142,7 @@ async function write(
       signal.throwIfAborted();
     });
     const planned = `${report.digest} ${repository.tick}`;
-    const files = { repository, commit, planned, fileSecrets };
+    const files = { repository, commit, planned, fileSecrets, renames: previewed.renames };
     return (await staging.submit(change, previewed.outcome, files)) ?? comparedTick;
   } catch (thrown) {
     await staging.drop();

@@ -18,6 +18,7 @@ import type { OfferedSecrets } from './offered-secrets.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import type { PastSecrets } from './past-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
+import type { FindSupplier } from './suppliers.ts';
 
 /** `field` is a path within the record. */
 export type Problem = Plan['problems'][number] & { field?: string | undefined };
@@ -27,7 +28,7 @@ export type Origin = { at: FoundMarker; marker: ValueObject; source: PillarDraft
   | { op: 'keep' }
   | { op: 'move'; detail: string }
   | { op: 'take'; detail: string; supplier: Person; newPid: string | undefined }
-  | { op: 'restore'; detail: string; newestTick: number }
+  | { op: 'restore'; detail: string; newestTick: number; supplier: Person | undefined }
 );
 
 /** The work that an apply has left to do for an assembled pillar. */
@@ -69,6 +70,7 @@ export type Comparison = {
   mover: Pick<Planning, 'checkPillar'> & { mayPlace: boolean; mayDecrypt: boolean };
   pastSecrets: PastSecrets;
   offeredSecrets: OfferedSecrets;
+  findSupplier: FindSupplier;
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */
   differences: Difference[];

@@ -12,9 +12,9 @@ import {
 import { canonicalText, valuesIdentical } from '@colonnade/value';
 import { verbOfVersion } from '@colonnade/value/changes';
 import { showPath } from '@colonnade/value/outline';
-import { everyRow } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { schemaForm } from '../estate/schema-form.ts';
+import { everyProposal, type Proposal } from '../estate/stored-proposals.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { keyOf } from '../minions/reach.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
@@ -80,7 +80,7 @@ export async function* findDrift<S extends Subject>(
     if (tick === undefined && subject.schema !== undefined) return true;
     return tick === undefined ? (keys?.has(changeKeyOf(subject)) ?? true) : !knows(baseline, tick);
   });
-  let emergencies: Set<number> | undefined;
+  let emergencies: Map<number, Proposal> | undefined;
   for (const [pillarenv, some] of Map.groupBy(suspects, ({ pillar }) => pillar?.pillarenv)) {
     const names = new Set(some.flatMap(({ pillar }) => pillar?.name ?? []));
     const past = pillarenv === undefined ? undefined : await readPast(store, baseline, pillarenv, names);
@@ -89,7 +89,7 @@ export async function* findDrift<S extends Subject>(
         ? judgeRecord(store, baseline, subject)
         : judgePillar(store, past, subject, currentOf(estate, subject) as PillarRecord | undefined));
       if (culprits.length === 0) continue;
-      emergencies ??= await readEmergencyTicks(store);
+      emergencies ??= await readEmergencies(store);
       yield { subject, detail: await describe(store, subject, culprits, emergencies) };
     }
   }
@@ -252,18 +252,22 @@ function creationOf(record: RecordsWithHistory['minions' | 'collections' | 'sche
 }
 
 /** An emergency's record is stored with its write, and remembers that tick once an acknowledgment has changed it. */
-async function readEmergencyTicks(store: Store): Promise<Set<number>> {
-  const ticks = new Set<number>();
-  for await (const { about, tick } of everyRow((page) => store.listProposals('overridden', page)))
-    ticks.add((JSON.parse(about) as { writtenTick?: number }).writtenTick ?? tick);
-  return ticks;
+async function readEmergencies(store: Store): Promise<Map<number, Proposal>> {
+  const all = await Array.fromAsync(everyProposal(store, 'overridden'));
+  return new Map(all.map((one) => [one.writtenTick ?? one.tick, one]));
+}
+
+function describeEmergency(emergency: Proposal | undefined): string {
+  if (emergency === undefined) return '';
+  const { id, ended } = emergency;
+  return `, proposal ${id}, ${ended === undefined ? 'not acknowledged' : `acknowledged by ${ended.by}`}`;
 }
 
 async function describe(
   store: Store,
   { scope, pillar, schema }: Subject,
   culprits: readonly Culprit[],
-  emergencies: ReadonlySet<number>,
+  emergencies: ReadonlyMap<number, Proposal>,
 ): Promise<string> {
   const name = schema ? `the schema of ${showPath([], schema.name)}` : pillar && showPath([], pillar.name);
   const what = name === undefined ? nameScope(scope) : `${name} in ${nameScope(scope)}`;
@@ -278,7 +282,7 @@ async function describe(
       how(one),
       by === undefined ? '' : ` by ${by}`,
       atMs === undefined ? '' : ` at ${viewTime(atMs)}`,
-      ` (clock ${tick})`,
+      ` (clock ${tick}${describeEmergency(emergencies.get(tick))})`,
       reasons.has(tick) ? `: ${reasons.get(tick)}` : '',
     ].join('');
   });

@@ -14,7 +14,7 @@ const VERSIONS_SEARCHED = 20;
 /** Notes each `!secret` that stands for a secret which an apply has replaced since the last pull. */
 export async function noteKeptReplacements(
   store: Store,
-  { estate, filed, head: { seen }, notes }: Comparison,
+  { estate, filed, head: { seen }, notes, findSupplier }: Comparison,
 ): Promise<void> {
   for (const [place, file] of filed.pillars) {
     const pillar = estate.pillars.get(place)?.pillar;
@@ -30,8 +30,10 @@ export async function noteKeptReplacements(
       if (current === undefined || earlier === undefined || write?.op !== 'update') continue;
       if (write.tick <= seen || !(await store.wasApplied(write.tick))) continue;
       const when = `at ${viewTime(write.updatedAtMs)} (clock ${write.tick})`;
+      const supplier = await findSupplier(write, current);
+      const from = supplier === undefined ? '' : ` from ${supplier.tokens[0].sub}`;
       notes.push(
-        `${nameSecret(file, at.path)} keeps the newer secret that an apply stored ${when}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
+        `${nameSecret(file, at.path)} keeps the newer secret${from}, which an apply stored ${when}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
       );
     }
   }

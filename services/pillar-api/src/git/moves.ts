@@ -104,13 +104,17 @@ function moveCollection({ estate, filed, notes }: Parts, moves: Moves, entry: En
   });
   if (!applies(entry, { from: sideOf(from), to: sideOf(to) })) return;
   moves.collections.set(to, from);
-  notes.push(`The collection ${from} is renamed to ${to}. The plan lists this as a deletion and a creation.`);
+  notes.push(describeRename(from, to));
   const taken = new Set(moves.pillars.values());
   for (const one of estate.pillars.values()) {
     const place = placeOf({ kind: 'collection', id: to }, one.pillar.name);
     const isFree = filed.pillars.has(place) && !moves.pillars.has(place) && !taken.has(one);
     if (isFree && nameScope(one.scope) === entry.from.scope) moves.pillars.set(place, one);
   }
+}
+
+export function describeRename(from: string, to: string): string {
+  return `The collection ${from} is renamed to ${to}. The plan lists this as a deletion and a creation.`;
 }
 
 function ownsCollection(estate: OwnedEstate, id: string): boolean {

@@ -45,7 +45,7 @@ export async function findOrigins(comparison: Comparison, ask: PillarAsk): Promi
       findMoved(comparison, file, at) ?? findKept(found, at) ?? (await findOffered(comparison, ask, at));
     const past = origin === undefined ? await findPast?.(at) : undefined;
     if (origin !== undefined) origins.push(origin);
-    else if (typeof past === 'object') origins.push(...restore(comparison, ask, { at, ...past }));
+    else if (typeof past === 'object') origins.push(...(await restore(comparison, ask, { at, ...past })));
     else if (at.tag !== '!generate') throw explainMissing(comparison, file, at, past === 'purged');
   }
   return origins;
@@ -130,11 +130,11 @@ async function findOffered(
   return { op: 'take', at, marker: at.marker, source, detail, supplier, newPid };
 }
 
-function restore(
-  { head, baseline, notes }: Comparison,
+async function restore(
+  { head, baseline, notes, findSupplier }: Comparison,
   { file, found }: PillarAsk,
   past: PastSecret & { at: FoundMarker },
-): Origin[] {
+): Promise<Origin[]> {
   const { at, removal } = past;
   const name = nameSecret(file, at.path);
   if (at.tag === '!generate' && head.drop_generated?.includes(writeReference(file.name, at.path))) {
@@ -143,11 +143,16 @@ function restore(
     );
     return [];
   }
-  const who = `by ${removal.updatedBy} at ${viewTime(removal.updatedAtMs)} (clock ${removal.tick})`;
+  const when = `at ${viewTime(removal.updatedAtMs)} (clock ${removal.tick})`;
   const replaces = !isInList(at.path) && tagOf(fieldAt(secretOutline(found), at.path) ?? null) === '!sealed';
-  const what = `${replaces ? 'replaced' : 'removed'} ${who}`;
-  if (past.wasApplied)
-    return [{ op: 'restore', ...past, detail: `${name} is restored from the history. It was ${what}.` }];
+  const what = `${replaces ? 'replaced' : 'removed'} by ${removal.updatedBy} ${when}`;
+  if (past.wasApplied) {
+    const supplier = at.tag === '!generate' ? undefined : await findSupplier(past.source, idOf(past.marker));
+    const supplied = supplier === undefined ? '' : `supplied by ${supplier.tokens[0].sub}, and `;
+    const ended = `${replaces ? 'replaced' : 'removed'} in an apply from ${removal.updatedBy} ${when}`;
+    const detail = `${name} is restored from the history. It was ${supplied}${ended}.`;
+    return [{ op: 'restore', ...past, supplier, detail }];
+  }
   // A secret that someone removed by hand may have leaked, so no commit brings it back.
   if (at.tag === '!generate') {
     notes.push(`${name} gets a new value. Its earlier value was ${what}, and is not restored.`);

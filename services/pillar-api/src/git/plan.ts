@@ -19,7 +19,7 @@ import { baselineOf, findDrift } from './drift.ts';
 import type { FileOf } from './file-form.ts';
 import { noteKeptReplacements } from './kept-replacements.ts';
 import { checkDeletions, checkSecrets, checkUnseenSecrets } from './losses.ts';
-import { indexFiles, resolveMoves } from './moves.ts';
+import { describeRename, indexFiles, resolveMoves } from './moves.ts';
 import { findNeeds } from './needs.ts';
 import { type AuthorCheck, createOfferedSecrets } from './offered-secrets.ts';
 import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
@@ -29,6 +29,7 @@ import type { Lined } from './read-files.ts';
 import { reportPlan } from './report.ts';
 import { withRights } from './rights.ts';
 import { createMoveSuggester } from './suggest-move.ts';
+import { createSupplierSearch } from './suppliers.ts';
 
 export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
   estate: Estate;
@@ -57,8 +58,10 @@ export type FilesPlan = {
   estate: OwnedEstate;
   steps: FileStep[];
   /** Undefined if a record was rejected. */
-  previewed?: { change: Change; outcome: Outcome };
+  previewed?: { change: Change; outcome: Outcome; renames: string[] | undefined };
 };
+
+const MOST_RENAMES = 100;
 
 /**
  * Compares files with the scopes that they own, without writing anything. Rejections are listed in the report's
@@ -101,7 +104,13 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   const needs = await findNeeds({ store, references: parts.references }, applier, comparison.differences);
   const facts = { ...viewOutcome(effects, outcome), needs: needs.length > 0 ? needs : undefined };
   const report = reportPlan(comparison, effects, held, facts);
-  return { report, estate, steps, previewed: { change, outcome } };
+  const renames = [...comparison.moves.collections].map(([to, from]) => describeRename(from, to));
+  const previewed = {
+    change,
+    outcome,
+    renames: renames.length > 0 ? renames.slice(0, MOST_RENAMES) : undefined,
+  };
+  return { report, estate, steps, previewed };
 }
 
 /** Returns the caller with the permissions that their own apply would have. A CI job plans with those already. */
@@ -132,6 +141,7 @@ function startComparison(
       mayDecrypt: actor.request?.principal.access.whole.has('secret:reveal') === true,
     },
     pastSecrets: createPastSecrets(store, estate),
+    findSupplier: createSupplierSearch(store),
     offeredSecrets: createOfferedSecrets(store, parts.mayStillWrite),
     suggester: createMoveSuggester(estate, filed, moves),
     differences: [],
@@ -146,6 +156,7 @@ function withFormerPlace(difference: Difference): Difference[] {
 }
 
 function problemsOf({ check, detail }: Fault, { effects }: Outcome): Problem[] {
+  if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
   return (effects?.misfits ?? []).map((misfit) => ({ code: 'schema', detail: describeMisfit(misfit) }));
 }

@@ -18,6 +18,7 @@ import { nameOf } from '../approvals/people.ts';
 import { notOpen, type Planned, planProposal } from '../approvals/plan.ts';
 import {
   acknowledge,
+  authorsOf,
   endProposal,
   isWaiting,
   type Proposal,
@@ -41,6 +42,7 @@ import { viewOutcome } from '../effects/coverage.ts';
 import { actorNamed } from '../estate/change.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
+import { warnOfDrift } from '../git/owners.ts';
 import { createTurns } from '../git/turns.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
@@ -147,8 +149,11 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const view = viewPlan(planned, proposal, reviewer, mayApply);
       const shown = viewOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
+      const drift =
+        shown && proposal.repository === undefined ? await warnOfDrift(estate.store, mutations) : [];
       const outcome = shown && {
         ...shown,
+        warnings: drift.length === 0 ? shown.warnings : [...drift, ...(shown.warnings ?? [])],
         secrets: fileSecrets?.secrets,
         secrets_more: fileSecrets?.secrets_more,
       };
@@ -167,7 +172,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
           );
         const { person } = reviewer;
         const others = proposal.approvals.filter((one) => nameOf(one.person) !== nameOf(person));
-        const approvals = [...others, { person, digest, atMs: Date.now() }];
+        const approvals = [...others, { person, digest, atMs: Date.now(), reason: currentReason() }];
         return transitionTo({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
       }),
     ),
@@ -234,6 +239,7 @@ function viewPlan(
     effects: seen?.effects,
     newly_protected: seen?.newlyProtected,
     more_paths: seen?.morePaths.length ? seen.morePaths : undefined,
+    authors: [...new Set(authorsOf(proposal).map(nameOf))],
     needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
     }),

@@ -1,7 +1,7 @@
 // Describes a write to one pillar: how its value changes, which minions that affects, and what the writer may regret.
-import { isWholeSecret, parseEnv, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
+import { isWholeSecret, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
-import { type Value, valuesIdentical } from '@colonnade/value';
+import type { Value } from '@colonnade/value';
 import { isRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { isMarker, markersIn, outlineOf, showPath } from '@colonnade/value/outline';
@@ -10,8 +10,7 @@ import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Change, Outcome, PillarChange } from '../estate/change.ts';
 import { isGenerated } from '../generated/slots.ts';
-import { pillarForm } from '../git/file-form.ts';
-import { createOwnership } from '../git/ownership.ts';
+import { findOwner } from '../git/owners.ts';
 
 type Parts = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
 
@@ -91,29 +90,6 @@ function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
     const isSealed = sides.before !== undefined && !holdsSecret(sides.before) && holdsSecret(sides.after);
     return { path: showPath(steps, after.name), ...sides, ...(isSealed && { before: SECRET_MASK }) };
   });
-}
-
-/** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
-async function findOwner(store: EstateStore, { before, after }: PillarChange): Promise<string | undefined> {
-  const sides = [before, after].filter((one) => one !== undefined).filter((one) => !pillarForm(one).hidden);
-  const [one, other] = sides;
-  const isSamePlace = one?.pillarenv === other?.pillarenv && one?.name === other?.name;
-  if (one && other && isSamePlace && valuesIdentical(pillarForm(one).form, pillarForm(other).form))
-    return undefined;
-  const repositories = await store.listRepositories();
-  if (repositories.length === 0) return undefined;
-  for (const { tgtType, tgtId, pillarenv } of sides) {
-    const env = parseEnv(pillarenv);
-    const branch = tgtType === 'collection' ? await store.getBranch(tgtId) : [];
-    const owner = repositories.find(({ owns }) => {
-      const isOwned = createOwnership(owns, branch);
-      if (tgtType === 'collection') return isOwned({ kind: 'collection', id: tgtId });
-      if (env.kind === 'minion') return isOwned({ kind: 'minion', master: env.master, id: tgtId });
-      return tgtType === 'root' && isOwned({ kind: 'env', id: pillarenv });
-    });
-    if (owner !== undefined) return owner.id;
-  }
-  return undefined;
 }
 
 /** Returns undefined if the comparison fails or takes too long, because that must not stop the write. */

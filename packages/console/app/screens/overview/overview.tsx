@@ -4,7 +4,7 @@ import { useMemo } from 'preact/hooks';
 import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
 import { type Loaded, PAGE_ROWS, readPages, refresh, useLoad } from '../../api/load.ts';
-import { readActionableProposals } from '../../api/proposals.ts';
+import { readProposalTurns } from '../../api/proposals.ts';
 import { mayEverywhere, ownCollections } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
@@ -25,6 +25,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = seesEstate() ? { ...health, data: health.data?.problems } : undefined;
   const ends = useExpirations(health);
+  const others = turns.data?.others ?? 0;
   const own = ownCollections();
   return (
     <div class="page flowing">
@@ -43,8 +44,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
         <Card
           title="Waiting for you"
           link={linkTo(['proposals'])}
-          loaded={turns}
-          empty="Nothing is waiting for you."
+          loaded={{ ...turns, data: turns.data?.own }}
+          empty={`Nothing is waiting for you.${others > 0 ? ` Other people have ${formatCount(others, 'proposal')} to act on.` : ''}`}
         >
           {({ text, link, note }) => (
             <li key={link}>
@@ -94,14 +95,16 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   );
 }
 
-async function readTurns(signal: AbortSignal): Promise<PendingAction[]> {
-  const [proposals, pending] = await Promise.all([readActionableProposals(signal), readPending(signal)]);
-  const turns = proposals.map(({ proposal, turn }) => ({
-    text: `${turn}: ${proposal.reason}`,
-    link: linkTo(['proposals', proposal.id]),
-    note: proposal.author,
-  }));
-  return [...pending, ...turns];
+async function readTurns(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
+  const [proposals, pending] = await Promise.all([readProposalTurns(signal), readPending(signal)]);
+  const turns = proposals
+    .filter(({ turn }) => turn !== undefined)
+    .map(({ proposal, turn }) => ({
+      text: `${turn}: ${proposal.reason}`,
+      link: linkTo(['proposals', proposal.id]),
+      note: proposal.author,
+    }));
+  return { own: [...pending, ...turns], others: proposals.length - turns.length };
 }
 
 async function readPending(signal: AbortSignal): Promise<PendingAction[]> {

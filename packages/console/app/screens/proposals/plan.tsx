@@ -140,7 +140,13 @@ export function EffectList({ effects, outcome }: { effects: Effects; outcome?: P
     ...changes.map(({ secret, ...row }, index): [Who, ComponentChildren] => [
       { ...outcome?.coverage[index], ...row },
       <>
-        {secret && <p>{SECRETS[secret]}</p>}
+        {secret && (
+          <p>
+            {secret === 'lost' && typeof (row.after ?? null) !== 'object'
+              ? 'No longer encrypted.'
+              : SECRETS[secret]}
+          </p>
+        )}
         {(!secret || !isSame(row.before, row.after)) && <Sides {...row} as="value" />}
       </>,
     ]),

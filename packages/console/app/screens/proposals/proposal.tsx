@@ -1,4 +1,4 @@
-import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
+import type { PlanOutcome, ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { plural } from '@colonnade/contracts/words';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -14,7 +14,11 @@ import { Changes, EffectList, hidesEffects, Lines, NewlyProtected, ProposedSecre
 import { describeState } from './words.ts';
 
 const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
-const CLOSINGS: Readonly<Record<string, string>> = { withdrawn: 'Withdrawn', rejected: 'Rejected' };
+const CLOSINGS: Readonly<Record<string, string>> = {
+  withdrawn: 'Withdrawn',
+  rejected: 'Rejected',
+  used: 'Used in an apply',
+};
 
 /** Shows what a proposal would do now, who has approved that plan, and the actions available to the user. */
 export function Proposal({ id }: { id: string }) {
@@ -109,7 +113,7 @@ function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<Pro
 }
 
 /** Says what a repository's files do with secrets, as their plan did. */
-function SecretFates({ outcome }: Pick<ProposalPlan, 'outcome'>) {
+function SecretFates({ outcome }: { outcome: Pick<PlanOutcome, 'secrets' | 'secrets_more'> | undefined }) {
   const { secrets = [], secrets_more: more } = outcome ?? {};
   const others = secrets.filter(({ op }) => op !== 'remove').map(({ detail }) => detail);
   return (
@@ -143,6 +147,7 @@ function Past({ proposal }: { proposal: ProposalView }) {
             This was saved as an emergency change, without approvals. An approver must acknowledge it.
           </p>
         )}
+        <SecretFates outcome={written} />
         <Changes rows={changes} more={changes_more} hasValues={written !== undefined} />
         <Lines title="Skipped checks" lines={written?.skipped} />
       </div>
@@ -195,15 +200,24 @@ function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: Proposal
               The protection <b>{protection}</b> needs {formatCount(approvals, 'approval')}, and has{' '}
               {approved_by.length}.
             </p>
-            <p class="faint">Approvers: {escapeInvisible(approvers.join(', '))}</p>
+            <p class="faint">
+              Approvers:{' '}
+              {escapeInvisible(
+                approvers
+                  .map((name) =>
+                    plan.authors?.includes(name) ? `${name} (an author, so cannot approve)` : name,
+                  )
+                  .join(', '),
+              )}
+            </p>
           </li>
         ))}
         {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection applies to it now.</li>}
-        {proposal.approvals.map(({ by, at, digest }) => (
+        {proposal.approvals.map(({ by, at, digest, reason }) => (
           <li key={by}>
             <p>
               <b>{escapeInvisible(by)}</b> approved {plan && digest !== plan.digest && 'an earlier plan '}(
-              <Time at={at} />)
+              <Time at={at} />){reason && `: ${escapeInvisible(reason)}`}
             </p>
           </li>
         ))}

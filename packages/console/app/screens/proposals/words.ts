@@ -1,7 +1,8 @@
 import type { ProposalView } from '@colonnade/contracts';
 
-export function describeState({ state, waiting, outdated }: ProposalView): string {
+export function describeState({ state, waiting, outdated, ended }: ProposalView): string {
   if (state === 'open' && outdated !== undefined) return 'outdated';
-  if (state !== 'overridden') return state;
+  if (ended?.how === 'used') return 'secret used';
+  if (state !== 'overridden') return ended?.how ?? state;
   return waiting ? 'emergency, not acknowledged' : 'emergency';
 }

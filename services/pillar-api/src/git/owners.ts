@@ -1,0 +1,52 @@
+// Tells whether a write outside git makes a repository's files drift.
+import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import { valuesIdentical } from '@colonnade/value';
+import { pidOf, pillarAfter } from '../effects/mutated.ts';
+import type { PillarChange } from '../estate/change.ts';
+import { pillarForm } from './file-form.ts';
+import { createOwnership } from './ownership.ts';
+
+type Store = Pick<EstateStore, 'getPillar' | 'getBranch' | 'listRepositories'>;
+type Warning = NonNullable<PlanOutcome['warnings']>[number];
+
+const MOST_CHECKED = 100;
+
+/** Returns one warning for each repository that owns one of the first pillars that a proposal changes. */
+export async function warnOfDrift(store: Store, mutations: readonly Mutation[]): Promise<Warning[]> {
+  const warnings = new Map<string, Warning>();
+  for (const mutation of mutations.filter(({ kind }) => kind.startsWith('pillar.')).slice(0, MOST_CHECKED)) {
+    const pid = pidOf(mutation);
+    const before = pid === undefined ? undefined : await store.getPillar(pid);
+    const after = pillarAfter(mutation, before);
+    const [pillar, owner] = [after ?? before, await findOwner(store, { before, after })];
+    if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
+    const { pillarenv, name } = pillar;
+    const detail = `the repository ${owner} owns ${name}, so applying this causes drift: its next apply is refused until someone runs "colonnade pull" and commits the result`;
+    warnings.set(owner, { pillarenv, name, detail });
+  }
+  return [...warnings.values()];
+}
+
+/** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
+export async function findOwner(store: Store, { before, after }: PillarChange): Promise<string | undefined> {
+  const sides = [before, after].filter((one) => one !== undefined).filter((one) => !pillarForm(one).hidden);
+  const [one, other] = sides;
+  const isSamePlace = one?.pillarenv === other?.pillarenv && one?.name === other?.name;
+  if (one && other && isSamePlace && valuesIdentical(pillarForm(one).form, pillarForm(other).form))
+    return undefined;
+  const repositories = await store.listRepositories();
+  if (repositories.length === 0) return undefined;
+  for (const { tgtType, tgtId, pillarenv } of sides) {
+    const env = parseEnv(pillarenv);
+    const branch = tgtType === 'collection' ? await store.getBranch(tgtId) : [];
+    const owner = repositories.find(({ owns }) => {
+      const isOwned = createOwnership(owns, branch);
+      if (tgtType === 'collection') return isOwned({ kind: 'collection', id: tgtId });
+      if (env.kind === 'minion') return isOwned({ kind: 'minion', master: env.master, id: tgtId });
+      return tgtType === 'root' && isOwned({ kind: 'env', id: pillarenv });
+    });
+    if (owner !== undefined) return owner.id;
+  }
+  return undefined;
+}
