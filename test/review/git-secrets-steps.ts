@@ -67,7 +67,7 @@ export function testGitSecrets(repository: Repository): void {
     const was = await received();
     assert.deepEqual([was.shop?.token, was.vendor], [KEY, `${KEY}-2`]);
     assert.match(await run(`proposal get ${whole.id}`), /state +closed.*outcome +secret used/su);
-    assert.match(await run('history vendor --collection pay'), /with a secret from dev/u);
+    assert.match(await run('history vendor --collection pay'), /with secrets from dev/u);
 
     git('rm', '--quiet', PAY, MINION);
     configure('drop_generated: ["shop:login", "shop:own"]');

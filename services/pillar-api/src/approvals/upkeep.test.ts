@@ -130,6 +130,13 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
   );
   const restored = { op: 'restore', supplier: await find(id) };
   assert.equal(withSecrets('Revert', [restored] as never), 'Revert, with a restored secret from ann');
+
+  const value = fromPlain({ $enc: { kid: 'v1', ct_b64: 'BB' } });
+  const place = { ...rootTarget, name: 'moved' };
+  const move = { kind: 'pillar.move', pid: 'key', expectTick: clock.tick, place, value } as const;
+  const { tick } = (await store.write({ by: 'ada', mutations: [move], events: [], atMs: 2 })).clock;
+  const movedId = sealedIds({ value, isSecret: true })[0]?.id ?? assert.fail();
+  assert.equal((await createSupplierSearch(store)({ pid: 'key', tick }, movedId))?.tokens[0].sub, 'ann');
 });
 
 test('a proposal warns of drift only if a repository owns its pillar', async () => {

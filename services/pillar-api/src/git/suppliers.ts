@@ -17,9 +17,12 @@ const VERSIONS_SEARCHED = 200;
 
 export function createSupplierSearch(store: Store): FindSupplier {
   let proposers: Map<string, Person> | undefined;
-  return async (version, id) => {
+  return async ({ pid, tick }, id) => {
     proposers ??= await readProposers(store);
-    return proposers.get(id) ?? (await findWriter(store, version, id));
+    const page = { after: tick + 1, limit: VERSIONS_SEARCHED, newestFirst: true };
+    return (
+      proposers.get(id) ?? (await traceSecret(store, proposers, await store.listVersions(pid, page), id))
+    );
   };
 }
 
@@ -31,19 +34,29 @@ async function readProposers(store: Store): Promise<Map<string, Person>> {
   return proposers;
 }
 
-/** Finds the user who wrote a secret by hand. Sealing, moving or splitting a stored value doesn't count. */
-async function findWriter(
+/**
+ * Follows a secret back to its proposal, or to the user who wrote it by hand. Sealing or splitting a stored value
+ * doesn't count as writing it.
+ * @param versions newest first
+ */
+async function traceSecret(
   store: Store,
-  { pid, tick }: Parameters<FindSupplier>[0],
+  proposers: ReadonlyMap<string, Person>,
+  versions: readonly PillarVersion[],
   id: string,
 ): Promise<Person | undefined> {
-  const page = { after: tick + 1, limit: VERSIONS_SEARCHED, newestFirst: true };
-  const versions = await store.listVersions(pid, page);
   const at = versions.findLastIndex((one) => !one.purged && sealedIds(one).some((it) => it.id === id));
-  const [first, previous] = [versions[at], versions[at + 1]];
-  if (first === undefined || (await store.wasApplied(first.tick))) return undefined;
+  const [first, earlier] = [versions[at], versions.slice(at + 1)];
+  if (first === undefined) return undefined;
+  const previous = earlier[0]?.purged === false ? earlier[0] : undefined;
+  // A move encrypts a whole secret again, which changes its ID.
+  if (first.op === 'move' && previous !== undefined && isWholeSecret(first) && isWholeSecret(previous)) {
+    const former = sealedIds(previous)[0]?.id ?? '';
+    return proposers.get(former) ?? (await traceSecret(store, proposers, earlier, former));
+  }
+  if (await store.wasApplied(first.tick)) return undefined;
   const isEdit =
-    first.op === 'update' && previous?.purged === false && (isWholeSecret(first) || !isWholeSecret(previous));
+    first.op === 'update' && previous !== undefined && (isWholeSecret(first) || !isWholeSecret(previous));
   return first.op === 'create' || isEdit
     ? { tokens: [{ id: '', sub: first.updatedBy, tick: 0 }] }
     : undefined;
