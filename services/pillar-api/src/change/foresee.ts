@@ -42,7 +42,7 @@ export async function predictHolds(
     .filter(({ collection }) => collection !== undefined && !fleets[1].collections.has(collection))
     .map(({ id, collection }) => {
       const why = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
-      const steps = `To keep its minions protected, have an admin widen the protection with "colonnade protection set ${id} --base --propose" and its other options. Once that is applied, apply this change, and then narrow the protection again with --collection`;
+      const steps = `To delete both, delete the protection first. To rename the collection and keep its minions protected, have an admin run "colonnade protection set ${id} --base --propose --reason TEXT" with the protection's other options. Once that is applied, apply the rename, and then narrow the protection again with --collection`;
       return faultOf(new ColonnadeError('conflict', `${why}. ${steps}`), 'deletion');
     });
   return { held: (await findHits(protections, touched, store)).map(({ protection }) => protection), faults };
