@@ -53,7 +53,10 @@ test('does not send a browser to an issuer that failed its health check and is s
   await start();
   issuer.answer = { status: 503 };
   isFailing = true;
-  await assert.rejects(start(), { code: 'unavailable', message: /returned status 503/u });
+  issuer.asked.clear();
+  const refusal = { code: 'unavailable', message: /returned status 503/u };
+  await Promise.all([assert.rejects(start(), refusal), assert.rejects(start(), refusal)]);
+  assert.deepEqual([...issuer.asked.values()], [1]);
   issuer.answer = undefined;
   assert.match(await start(), /\/auth\?/u);
 });

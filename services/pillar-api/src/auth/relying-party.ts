@@ -33,13 +33,21 @@ export function createRelyingParty(
 ) {
   const scope = people.scopes.join(' ');
   let known: { issuer: client.Configuration; untilMs: number } | undefined;
+  let discovery: Promise<client.Configuration> | undefined;
+  /** Concurrent callers share one request, so that they don't add to the load of a struggling issuer. */
+  const discoverOnce = () => {
+    discovery ??= discover(people, secret).finally(() => {
+      discovery = undefined;
+    });
+    return discovery;
+  };
   const ask = async <T>(
     request: (issuer: client.Configuration) => Promise<T> | T,
     recheck = false,
   ): Promise<T> => {
     try {
       if (recheck || known === undefined || known.untilMs < performance.now())
-        known = { issuer: await discover(people, secret), untilMs: performance.now() + DISCOVERY_KEPT_MS };
+        known = { issuer: await discoverOnce(), untilMs: performance.now() + DISCOVERY_KEPT_MS };
       return await request(known.issuer);
     } catch (thrown) {
       const error = explain(thrown, methodOf(known?.issuer.serverMetadata(), secret));
