@@ -4,9 +4,15 @@ import type { Ledger } from './ledger.ts';
 
 /**
  * An adopted collection. `branch` lists the collection IDs from the root down to this one, and `members` holds minion
- * IDs. `isSkipped` means that its query or an ancestor's was not run, so its members in Salt.Box are unknown.
+ * IDs. If its query or an ancestor's was skipped, its members in Salt.Box are unknown, and `candidates` holds the
+ * minions that match all the queries above the skipped one.
  */
-type Node = { title: string; branch: readonly string[]; members: ReadonlySet<string>; isSkipped: boolean };
+type Node = {
+  title: string;
+  branch: readonly string[];
+  members: ReadonlySet<string>;
+  candidates?: ReadonlySet<string> | undefined;
+};
 /** Collections by ID. Parents come before their children, and older siblings before younger ones. */
 export type Tree = ReadonlyMap<string, Node>;
 
@@ -34,13 +40,13 @@ export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefi
     const fields = { id, name: title, parent_id: parentId || null, ...(owner && { owner }) };
     if (!ledger.admit(originOf(collection), fields)) return;
     const members = parent.members.intersection(matchesOf(ledger, collection));
-    const isSkipped = parent.isSkipped || 'skipped' in collection.matches;
-    const node = { title, branch: [...parent.branch, id], members, isSkipped };
+    const candidates = parent.candidates ?? ('skipped' in collection.matches ? parent.members : undefined);
+    const node = { title, branch: [...parent.branch, id], members, candidates };
     tree.set(id, node);
     for (const child of children.get(id) ?? []) visit(child, node);
   };
   const everyone = new Set(source.minions.map(({ id }) => id));
-  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone, isSkipped: false });
+  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone });
   for (const one of unseen) ledger.omit(originOf(one), 'misfit', 'its parent is missing or not adopted');
   return tree;
 }
@@ -70,14 +76,17 @@ export function planMinions(
     if (status !== 'accepted') ledger.omit(origin, 'unused', 'it is not accepted');
     else if (ledger.admit(origin, { id: name })) masters.add(name);
   }
-  const isSkipped = (id: string | null | undefined): boolean =>
-    typeof id === 'string' && (tree.get(id)?.isSkipped ?? isSkipped(fleet?.parents.get(id)));
+  /** A collection that was created in Colonnade counts as its nearest adopted ancestor. */
+  const nodeOf = (id: string | null | undefined): Node | undefined =>
+    typeof id === 'string' ? (tree.get(id) ?? nodeOf(fleet?.parents.get(id))) : undefined;
   const adopted = new Map<string, Member>();
   for (const minion of source.minions) {
     const { id, master, name } = minion;
     const origin = { kind: 'minion', id, name: `${master}/${name}` } as const;
     const current = fleet?.memberships.get(origin.name) ?? [];
-    const collections = keepMemberships(findDeepest(tree, id), current, isSkipped);
+    // Any other member would inherit the pillars of an ancestor that Salt.Box keeps it out of.
+    const mustStay = (collection: string) => nodeOf(collection)?.candidates?.has(id) === true;
+    const collections = keepMemberships(findDeepest(tree, id), current, mustStay);
     if (!masters.has(master)) ledger.omit(origin, 'unused', 'its master is not adopted');
     else if (ledger.admit(origin, { master, id: name, collections }))
       adopted.set(id, { ...minion, collections });

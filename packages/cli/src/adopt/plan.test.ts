@@ -91,6 +91,14 @@ test('a later run keeps the members of a skipped branch, in their order', () => 
   assert.deepEqual(after('elsewhere', 'root', 'own'), [['b', 'own'], []]);
 });
 
+test('a skipped collection does not keep a member that its parent excludes', () => {
+  const skipped = { ...collection('a', 'prod'), matches: { skipped: 'why' } };
+  const collections = [collection('root', '', '1'), collection('prod', 'root'), skipped];
+  const fleet = { memberships: new Map([['m/web-1', ['a']]]), parents: new Map() };
+  const [minion] = records(planSaltBox(estate({ collections }), { fleet }), 'minion');
+  assert.deepEqual(minion?.collections, ['root']);
+});
+
 test('orphaned, circular and too deeply nested collections are misfits', () => {
   const chain = Array.from({ length: LIMITS.collectionDepth + 1 }, (_, i) =>
     collection(`c${i}`, i === 0 ? '' : `c${i - 1}`),
