@@ -212,7 +212,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     assert.ok(fault.includes(`configured as "${issuer}/" but calls itself "${issuer}"`), fault);
   });
 
-  test('once the issuer stops, health and the metric name it, and sign-ins keep working', async () => {
+  test('once the issuer stops, health, the metric and new sign-ins name it, and existing ones keep working', async () => {
     const health = async () => plain(await world.admin.send('GET', '/health')) as HealthReport;
     const patiently = { limitMs: 90_000, everyMs: 500 };
     const works = async () =>
@@ -226,6 +226,20 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     const headers = { authorization: `Bearer ${world.adminToken}` };
     const metrics = await (await fetch(`${world.api.url}/metrics`, { headers })).text();
     assert.match(metrics, /^colonnade_health_problem\{.*check="issuer".*\} 2$/mu);
+    const query = new URLSearchParams({
+      redirect_uri: `${url}/console/`,
+      state: 's',
+      code_challenge: randomBytes(32).toString('base64url'),
+    });
+    // The problem may have come from the other instance's check.
+    const findRefusal = async () => {
+      await health();
+      const answer = await world.admin.send('GET', `/sign-in?${query}`);
+      return answer.status === 200 ? undefined : answer;
+    };
+    const refusal = await waitFor('a refused sign-in', findRefusal, patiently);
+    assert.equal(refusal.status, 503);
+    assert.match(String(plain(refusal).detail), /cannot read the OpenID configuration .*\(ECONNREFUSED\)/u);
     await revealByCommand();
   });
 });

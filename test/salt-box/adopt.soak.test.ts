@@ -140,7 +140,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.deepEqual((await json('pillar', 'get', 'fits', '--root')).value, data);
   });
 
-  test('a collection gets the members that it had in Salt.Box, or none and a warning', async () => {
+  test('a collection gets the members that it had in Salt.Box, or a warning and those added by hand', async () => {
     const { db, from } = await databaseWith(rootPillar('members', 1));
     await db.collection('master').insertOne({ master_id: 'm4', status: 'accepted' });
     await db.collection('minions').insertMany([
@@ -160,12 +160,19 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const said = await adopt(0, ...from, '--yes');
     const collectionsOf = async (minion: string) =>
       new Set((await json('minion', 'get', 'm4', minion)).collections);
-    const [recent, earlier, unracked] = Object.values(insertedIds).map(String);
+    const [recent, earlier, unracked, inside = ''] = Object.values(insertedIds).map(String);
     const root = String((await db.collection('minion_collections').findOne({ slug: 'root' }))?._id);
     assert.deepEqual(await collectionsOf('new'), new Set([root, recent, unracked]));
     assert.deepEqual(await collectionsOf('old'), new Set([root, earlier, unracked]));
     assert.match(said, /"Inside".*no members: its query uses "collection", which only Salt.Box/u);
     assert.match(said, /"Untagged".*no members: its query uses "tags", which no minion has/u);
+
+    await json('minion', 'add', 'm4', 'new', '--collection', inside);
+    const added = await clock();
+    await adopt(0, ...from, '--yes');
+    assert.deepEqual(await collectionsOf('new'), new Set([root, recent, unracked, inside]));
+    assert.deepEqual(await collectionsOf('old'), new Set([root, earlier, unracked]));
+    assert.equal(await clock(), added);
   });
 
   test('a wrong or missing key adopts nothing, even with --leave-out', async () => {
