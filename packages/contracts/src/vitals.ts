@@ -49,6 +49,8 @@ export const zVitals = z.object({
     .optional(),
   /** Sent only by pillar-merger, since 0.4.0: the bridge keys that masters have used recently. */
   bridge_keys: z.array(zTimedBridgeKeyUse).optional(),
+  /** Sent only by pillar-merger, since 0.4.0: why it cannot use the bridge's Redis. Brief faults are left out. */
+  bridge_fault: z.string().optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
@@ -73,6 +75,7 @@ export type OwnVitals = Partial<
     | 'issuers'
     | 'root_key'
     | 'bridge_keys'
+    | 'bridge_fault'
     | 'salt_box_fault'
     | 'salt_box_subscribers'
     | 'failed_merges'

@@ -74,7 +74,11 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
   const failedMerges = createFailedMerges(estate, config.pillarenvPolicy);
-  const vitals = createMergerVitals(config, (): OwnVitals | undefined => saltBox?.vitals(), failedMerges);
+  const readChannels = (): OwnVitals => ({
+    bridge_fault: bridge.session.lastingFault(),
+    ...saltBox?.vitals(),
+  });
+  const vitals = createMergerVitals(config, readChannels, failedMerges);
   const answering = failedMerges.watch(
     createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals }),
   );

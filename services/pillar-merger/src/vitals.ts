@@ -21,10 +21,10 @@ export type MergerVitals = {
 /** A token or key that no master has used for this long is assumed to have been replaced. */
 const IN_USE_MS = 86_400_000;
 
-/** @param readSaltBox returns the state of Salt.Box's channel, if the merger answers on it */
+/** @param readChannels returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
 export function createMergerVitals(
   config: MergerConfig,
-  readSaltBox: () => OwnVitals | undefined,
+  readChannels: () => OwnVitals,
   failedMerges: Pick<FailedMerges, 'list'>,
 ): MergerVitals {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
@@ -55,7 +55,7 @@ export function createMergerVitals(
         failed_merges,
         bridge_keys: [...keys.values()],
         master_tokens: Array.from(used.values(), ({ token }) => token),
-        ...readSaltBox(),
+        ...readChannels(),
         served: {
           since_ms: startedMs,
           last: Array.from(servedMs, ([master, at_ms]) => ({ master, at_ms })),

@@ -16,6 +16,7 @@ import type { Events } from '../telemetry.ts';
 import { watchReferences } from './broken-references.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
+import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
 import { judgeDisk, judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
@@ -113,6 +114,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter((service) => !pinged.includes(service));
   const ofProcesses = [
     ...judgeServices(silent, vitals, notes.placement, pinged),
+    ...judgeBridge(vitals, pinged),
     ...judgeSaltBox(vitals),
     ...judgeSaltBoxListeners(vitals),
     ...judgeRootKey(vitals),

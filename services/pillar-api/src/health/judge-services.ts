@@ -11,6 +11,7 @@ const WITHOUT_LOG = 'Records queue in the AUDIT stream. If it fills up, changes 
 
 /** The effect of losing every process of a service, where that isn't obvious from its name. */
 const STOPS: Readonly<Record<string, string>> = {
+  'pillar-merger': 'Salt gets no pillars.',
   'hook-runner': WITHOUT_HOOK_RUNNER,
   'audit-sink': `No audit log is being written, and audit searches fail. ${WITHOUT_LOG}`,
 };

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type ConsumerLag, type Exchange, findUnstored, type StreamEnds } from '@colonnade/bus';
 import { readInboxReaders } from '../subscriptions/readers.ts';
 import type { Finding } from './finding.ts';
+import { judgeBridge } from './judge-bridge.ts';
 import { judgeDisks } from './judge-disks.ts';
 import { judgeCopies, judgeFill, judgeReaders } from './judge-streams.ts';
 import { judgeWebhook } from './judge-webhook.ts';
@@ -10,6 +11,17 @@ import { examineSubscribers, type SubscriberParts } from './subscriber-problems.
 
 const GIB = 1024 ** 3;
 const titlesOf = (findings: readonly Finding[]) => findings.flatMap(({ problem }) => problem?.title ?? []);
+
+test('losing Redis is urgent only if every merger reports it', () => {
+  const silent = { service: 'pillar-merger', host: 'a' };
+  const failing = { service: 'pillar-merger', host: 'b', bridge_fault: 'not connected' };
+  const urgencyOf = (...given: Parameters<typeof judgeBridge>) => judgeBridge(...given)[0]?.problem?.urgency;
+  assert.equal(urgencyOf([], []), undefined);
+  assert.equal(urgencyOf([silent], ['pillar-merger']), undefined);
+  assert.equal(urgencyOf([failing, { service: 'pillar-api', host: 'a' }], ['pillar-merger']), 'now');
+  assert.equal(urgencyOf([failing, silent], []), 'soon');
+  assert.equal(urgencyOf([failing], ['pillar-merger', 'pillar-merger']), 'soon');
+});
 
 test('a reader is a problem when it is absent or far behind, but not while it is working', () => {
   const judge = (lag: Partial<ConsumerLag>, silent: string[] = []) => {

@@ -33,7 +33,7 @@ type BridgeOptions = Answering & {
 };
 
 export type Bridge = AsyncDisposable & {
-  session: Pick<Session, 'beat' | 'fault'>;
+  session: Pick<Session, 'beat' | 'fault' | 'lastingFault'>;
   /** The options for the jobs that recover requests and repair streams. */
   recovery: RecoveryOptions;
   /** The longest recent wait in Redis plus the longest recent wait for memory, in milliseconds. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Redis } from 'ioredis';
+import { createVerdict } from '../verdict.ts';
 import { checkRedis } from './redis.ts';
 
 const RIGHT = {
@@ -23,6 +24,25 @@ function serverWith(settings: Readonly<Record<string, string>>): Redis {
         .flat(),
   } as unknown as Redis;
 }
+
+test('a fault counts as lasting only after 15 seconds without a success, whatever its reasons', (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const verdict = createVerdict(() => {});
+  const after = (ms: number) => {
+    nowMs += ms;
+    return verdict.lastingFault();
+  };
+  assert.equal(after(14_000), undefined);
+  verdict.succeed();
+  assert.equal(after(60_000), undefined);
+  verdict.fail('not connected', () => {});
+  assert.equal(after(14_000), undefined);
+  verdict.fail('refused', () => {});
+  assert.equal(after(1000), 'refused');
+  verdict.succeed();
+  assert.equal(after(0), undefined);
+});
 
 test('rejects a Valkey that logs large commands, and accepts a Redis without that log', async () => {
   const log = 'commandlog-request-larger-than';

@@ -15,6 +15,8 @@ export type Session = Disposable & {
   beat(): Promise<void>;
   /** The reason why Redis cannot be used, if any. */
   readonly fault: string | undefined;
+  /** Returns `fault` once it has lasted too long to be a startup or a failover. */
+  lastingFault(): string | undefined;
   /** Makes the session prepare Redis again, for when Redis has lost the functions or consumer groups. */
   invalidate(): void;
   /** Reads the list of masters again. @throws ColonnadeError `redis_unavailable` */
@@ -91,6 +93,7 @@ export function createSession(options: SessionOptions): Session {
     get fault() {
       return verdict.fault();
     },
+    lastingFault: verdict.lastingFault,
     invalidate() {
       fail("Redis lost the bridge's functions or consumer groups", events.lost);
       wake();

@@ -1,0 +1,25 @@
+import type { Vitals } from '@colonnade/contracts';
+import type { Finding } from './finding.ts';
+
+const ADVICE = 'Check that Redis is running, and look at the log and the REDIS settings of pillar-merger.';
+
+/**
+ * Returns a single finding for all the mergers that cannot use the bridge's Redis. A merger that reports no fault is
+ * assumed to work, even if it is too old to report one or its vitals are late.
+ * @param pinged the service of each process that answered a ping
+ */
+export function judgeBridge(
+  vitals: readonly Pick<Vitals, 'service' | 'host' | 'bridge_fault'>[],
+  pinged: readonly string[],
+): Finding[] {
+  const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
+  const failing = mergers.filter((one) => one.bridge_fault !== undefined);
+  if (failing[0] === undefined) return [];
+  const total = Math.max(mergers.length, pinged.filter((name) => name === 'pillar-merger').length);
+  const isDown = failing.length === total;
+  const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
+  const title = `pillar-merger on ${hosts} cannot use Redis`;
+  const effect = isDown ? 'Salt gets no pillars over the bridge.' : 'Salt now depends on the other mergers.';
+  const detail = `${effect} ${ADVICE} Cause: ${failing[0].bridge_fault}`;
+  return [{ check: 'service', about: 'Redis', problem: { urgency: isDown ? 'now' : 'soon', title, detail } }];
+}
