@@ -16,6 +16,12 @@ const LIMIT_MS = 10_000;
 const RENEW_LIMIT_MS = 4000;
 const WARNING_S = 14 * 86_400;
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
+const UNTRUSTED = [
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+];
 
 const {
   BAO_ADDR = '',
@@ -49,10 +55,24 @@ async function call(where, body, token, limitMs = LIMIT_MS) {
     redirect: 'error',
     signal: AbortSignal.timeout(limitMs),
   }).catch((thrown) => {
+    if (UNTRUSTED.includes(thrown.cause?.code))
+      throw new Error(
+        `the certificate of ${BAO_ADDR} is not trusted: set NODE_EXTRA_CA_CERTS to the file of its CA`,
+      );
     throw new Error(`${BAO_ADDR} did not answer: ${thrown.cause?.message ?? thrown.message}`);
   });
   if (response.ok) return await response.json();
-  throw new Error(`${where} answered ${response.status}: ${(await response.text()).trim().slice(0, 200)}`);
+  const { status } = response;
+  const answer = (await response.text()).trim().slice(0, 200);
+  throw Object.assign(new Error(`${where} answered ${status}: ${answer}`), { status });
+}
+
+function adviseOn({ status }, verb) {
+  if (status !== 403 || !BAO_TOKEN_FILE) return '';
+  const advice = `. The token in ${BAO_TOKEN_FILE} may be revoked or expired, or its policy may not allow this`;
+  return verb === 'wrap'
+    ? advice
+    : `${advice}. If "colonnade deploy" installed it, replace it in files/crypto-kms and apply`;
 }
 
 async function signIn() {
@@ -100,6 +120,6 @@ async function main([verb, place = '']) {
 try {
   process.stdout.write(await main(process.argv.slice(2)));
 } catch (thrown) {
-  process.stderr.write(`transit.mjs: ${thrown.message}\n`);
+  process.stderr.write(`transit.mjs: ${thrown.message}${adviseOn(thrown, process.argv[2])}\n`);
   process.exitCode = Number(RETRY_EXIT_CODE);
 }

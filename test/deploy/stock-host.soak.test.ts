@@ -32,7 +32,10 @@ until ss -Hltn | grep -q :8443; do sleep 0.2; done`);
     const { code, stderr } = await site.operator.attempt(DRY_RUN);
     await host.sh('umount /usr/sbin/haproxy; systemctl stop other');
     assert.equal(code, 2);
-    assert.match(stderr, /needs haproxy 2\.4 or later, and has none; port 8443 is in use .* ports\.api/u);
+    assert.match(
+      stderr,
+      /needs haproxy 2\.4 or later, which is not installed; port 8443 is in use .* ports\.api/u,
+    );
     assert.match(stderr, /^ +apt-get update && apt-get install -y haproxy$/mu);
     assert.doesNotMatch(stderr, /needs (?:node|nats-server)/u);
   });

@@ -64,7 +64,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     await site.untilSaltGets('first');
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
-    assert.match(report, /^ok +sealed bridge +no unsealed request/mu);
+    assert.match(report, /^ok +sealed bridge +no plain requests/mu);
     assert.match(report, /^ok +hooks +the same on/mu);
     assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');

@@ -281,6 +281,17 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   await untilDoctorSays(/^passes: no master/u);
   site.secrets.put('old-bridge-key', oldKey);
   await untilApplyAsksAbout([]);
+  await untilDoctorSays(/^passes: idle has not used the new key yet/u);
+});
+
+test('a Redis that has stopped, until it is back', async () => {
+  await stack.redis.kill('SIGKILL');
+  await untilNamed(
+    'service',
+    /pillar-merger on second cannot use Redis\. Salt gets no pillars.*not connected/u,
+  );
+  await stack.redis.restart();
+  await untilGone(/cannot use Redis/u);
 });
 
 test('one of two mergers that has died', async () => {

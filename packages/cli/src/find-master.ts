@@ -1,8 +1,8 @@
 import type { Api } from '@colonnade/api-client';
+import { closest } from '@colonnade/contracts/closest';
 import type { Given } from './command.ts';
 import { refusal, usageError } from './errors.ts';
 import type { Session } from './session.ts';
-import { closest } from './terminal/closest.ts';
 import type { Parsed } from './terminal/command-line.ts';
 import { namesOf } from './terminal/names.ts';
 

@@ -1,11 +1,11 @@
 import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import { loadCommands } from './commands.ts';
 import { NotFoundWithHint } from './errors.ts';
 import { withMasters } from './find-master.ts';
 import { tellEmergencies, tellProposed } from './review.ts';
 import type { Session } from './session.ts';
-import { closest } from './terminal/closest.ts';
 import type { Parsed } from './terminal/command-line.ts';
 import { confirmationOf } from './terminal/confirmations.ts';
 import { kindOf, namesOf } from './terminal/names.ts';

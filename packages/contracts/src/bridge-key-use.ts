@@ -19,9 +19,9 @@ export type TimedBridgeKeyUse = z.infer<typeof zTimedBridgeKeyUse>;
 /** Returns what `health` and `doctor` say about a master that isn't on the current key. */
 export function describeOutdatedKey({ master, state }: BridgeKeyUse): { title: string; detail: string } {
   const advice = `Run "colonnade deploy master ${master}" and copy its colonnade.conf, or set bridge_key by hand. Then restart salt-master on each of its hosts (docs/salt/sealed-bridge.md#rotate-the-key).`;
-  const effect =
+  const detail =
     state === 'unknown'
-      ? 'It gets COLONNADE_NOT_SEALED instead of pillars, because a merger lacks that key.'
-      : 'It will get no pillars once that key is removed. (If that key is actually the new one, leave the master alone and list the key first in BRIDGE_KEY_FILES.)';
-  return { title: `The master ${master} uses an ${state} bridge key`, detail: `${effect} ${advice}` };
+      ? `It gets COLONNADE_NOT_SEALED instead of pillars, because a merger lacks that key. ${advice}`
+      : `It will get no pillars once that key is removed. ${advice} If you set BRIDGE_KEY_FILES by hand, first check that it starts with the new key.`;
+  return { title: `The master ${master} uses an ${state} bridge key`, detail };
 }

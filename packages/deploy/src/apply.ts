@@ -199,7 +199,7 @@ async function rollOut(
         if (await install(site, instance, release)) started.push(nameOf(instance));
       const others = ofHost.map(nameOf).filter((name) => !started.includes(name));
       if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
-      if (others.length > 0) site.say(`${host}: unchanged, and not ready yet: ${others.join(', ')}`);
+      if (others.length > 0) site.say(`${host}: starting or waiting for ${others.join(', ')}`);
     }),
   );
   await onceStarted?.();

@@ -27,23 +27,40 @@ async function readUses(reader: Installation, api: string): Promise<BridgeKeyUse
 }
 
 /**
- * Warns about each master on an old key, and fails for each master on an unknown one.
+ * Warns about each master that uses an old key or may still have it, and fails for each master on an unknown one.
  * @param reader the installation with a token for the API
  */
 export async function examineBridgeKeys(api: string, reader: Promise<Installation>): Promise<Finding[]> {
   try {
-    const outdated = (await readUses(await reader, api)).filter(({ state }) => state !== 'current');
-    if (outdated.length === 0)
+    const site = await reader;
+    const uses = await readUses(site, api);
+    const outdated = uses.filter(({ state }) => state !== 'current');
+    const unseen = examineUnseen(site, uses);
+    if (outdated.length + unseen.length === 0)
       return [{ check: CHECK, ok: true, detail: 'no master is known to use an old or unknown key' }];
-    return outdated.map((use) => {
+    const seen = outdated.map((use) => {
       const { title, detail } = describeOutdatedKey(use);
       const isServed = use.state === 'old';
       return { check: CHECK, ok: isServed, warning: isServed, detail: `${title}. ${detail}` };
     });
+    return [...seen, ...unseen];
   } catch (thrown) {
     // The API's own checks report the failure.
     return [{ check: CHECK, ok: true, warning: true, detail: `cannot be checked: ${messageOf(thrown)}` }];
   }
+}
+
+/** Mergers forget what they saw when they restart, so during a rotation an idle master may have either key. */
+function examineUnseen(site: Installation, uses: readonly BridgeKeyUse[]): Finding[] {
+  if (!site.secrets.has(OLD_BRIDGE_KEY)) return [];
+  return sealedMastersOf(site)
+    .filter((id) => !uses.some(({ master }) => master === id))
+    .map((id) => ({
+      check: CHECK,
+      ok: true,
+      warning: true,
+      detail: `${id} has not used the new key yet. Before you remove the old key, update this master and run "salt-run pillar.show_pillar MINION" on it (docs/salt/sealed-bridge.md#rotate-the-key).`,
+    }));
 }
 
 /**
@@ -71,12 +88,15 @@ export async function mastersLosingKey(
     });
   const mastersOn = (ids: ReadonlySet<string>) =>
     new Set(uses.filter(({ key_id }) => ids.has(key_id)).map(({ master }) => master));
-  // A recovered folder has no colonnade.conf, so assume that such a master is sealed.
-  const sealed = mastersIn(secrets).filter((id) => {
+  return [...new Set(sealedMastersOf(site)).difference(mastersOn(kept)).union(mastersOn(dropped))].sort();
+}
+
+/** A recovered folder has no colonnade.conf, so such a master is assumed to be sealed. */
+function sealedMastersOf({ secrets }: Installation): string[] {
+  return mastersIn(secrets).filter((id) => {
     const conf = secrets.find(`masters/${id}/colonnade.conf`);
     return conf === undefined || setsBridgeKey(conf);
   });
-  return [...new Set(sealed).difference(mastersOn(kept)).union(mastersOn(dropped))].sort();
 }
 
 function idsOf(privateKeys: readonly (string | undefined)[]): Set<string> {

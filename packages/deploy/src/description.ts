@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { findUrlError } from './mongodb-url.ts';
@@ -85,7 +86,8 @@ const zFields = z.strictObject({
     .string('must be the URL of a replica set')
     .superRefine((url, context) => {
       const message = findUrlError(url);
-      if (message) context.addIssue(message);
+      // Unlike a plain string, this doesn't keep the rules for the whole file from being checked.
+      if (message) context.addIssue({ code: 'custom', message });
     })
     .optional(),
   release: z.string().min(1).optional(),
@@ -170,19 +172,38 @@ export type Description = z.infer<typeof zDescription>;
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
 export function readDescription(file: string): Description {
-  const result = zDescription.safeParse(readYaml(file) ?? {});
+  const result = zDescription.safeParse(readYaml(file) ?? {}, { error: explainIssue });
   if (result.success) return result.data;
-  const faults = result.error.issues.map(({ code, path, message }) => {
-    if (path.join() === 'ports' && code === 'unrecognized_keys')
-      return `ports: ${message} (known: ${Object.keys(PORT_NAMES).join(', ')})`;
-    if (path.join() === 'instances' && code === 'unrecognized_keys')
-      return `instances: ${message} (known: ${SERVICES.join(', ')})`;
-    if (path.length > 0) return `${path.join('.')}: ${message}`;
-    return code === 'unrecognized_keys'
-      ? `${message} (known: ${Object.keys(zFields.shape).join(', ')})`
-      : message;
-  });
+  const faults = result.error.issues.map(({ path, message }) =>
+    path.length > 0 ? `${path.join('.')}: ${message}` : message,
+  );
   throw new ColonnadeError('misconfigured', `${file}: ${faults.join('; ')}`);
+}
+
+/** Explains the common typos for which a field has no message of its own. */
+function explainIssue(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === 'unrecognized_keys') {
+    const known = keysOf(issue.inst);
+    return issue.keys.map((key) => describeUnknownKey(key, known)).join('; ');
+  }
+  if (issue.code !== 'invalid_type') return undefined;
+  if (issue.input === undefined) return 'is missing';
+  if (issue.input === '') return 'is empty: fill it in, or remove it';
+  return ['object', 'record'].includes(issue.expected)
+    ? 'must be a mapping, such as {key: value}'
+    : undefined;
+}
+
+function keysOf(schema: unknown): string[] {
+  if (schema instanceof z.ZodObject) return Object.keys(schema.shape);
+  return schema instanceof z.ZodRecord && schema.keyType instanceof z.ZodEnum
+    ? schema.keyType.options.map(String)
+    : [];
+}
+
+function describeUnknownKey(key: string, known: readonly string[]): string {
+  const meant = closest(key, known);
+  return `unknown key "${key}" (${meant === undefined ? `known: ${known.join(', ')}` : `did you mean "${meant}"?`})`;
 }
 
 function readYaml(file: string): unknown {

@@ -7,6 +7,7 @@ export { restoreBackup } from './backup/restore.ts';
 export { examine } from './doctor.ts';
 export { reachableUrlOf } from './hosts/missing.ts';
 export { type Installation, openInstallation } from './installation.ts';
+export { newIssuersOf } from './issuers.ts';
 export { signInWithRootKey } from './key-sign-ins.ts';
 export type { Finding } from './look.ts';
 export { addMaster } from './masters.ts';

@@ -13,6 +13,12 @@ import { type Finding, runCheck } from './look.ts';
 import { callApi } from './servers/http.ts';
 import { messageOf, quote } from './text.ts';
 
+/** Lists the issuers in colonnade.yaml that no host has yet. */
+export function newIssuersOf(site: Installation, installed: readonly Installed[]): string[] {
+  const known = installed.flatMap(({ files }) => issuersOf(readHostSettings(files['sign-in'])));
+  return issuersOf(site.description.sign_in).filter((issuer) => !known.includes(issuer));
+}
+
 /**
  * Tries each new issuer with the settings and sandbox of every process that will use it. An issuer that is already
  * installed is skipped, so that its outage cannot block a repair.
@@ -23,8 +29,7 @@ export async function tryNewIssuers(
   release: Release,
   installed: readonly Installed[],
 ): Promise<void> {
-  const known = installed.flatMap(({ files }) => issuersOf(readHostSettings(files['sign-in'])));
-  const added = issuersOf(site.description.sign_in).filter((issuer) => !known.includes(issuer));
+  const added = newIssuersOf(site, installed);
   if (added.length === 0) return;
   await markNewHosts(site);
   await uploadRelease(site, release);
@@ -33,7 +38,7 @@ export async function tryNewIssuers(
     for (const host of reachable(site, hostsOf(site, part))) {
       await runTrial(site, { part, host }, release, serviceFiles(site, part, host, script)).catch((cause) => {
         site.signal.throwIfAborted();
-        const why = `${part} cannot use a new issuer. ${messageOf(cause)}. ${ISSUER_ADVICE}`;
+        const why = `${part} cannot use the new issuer. ${messageOf(cause)}. ${ISSUER_ADVICE}`;
         throw new ColonnadeError('misconfigured', `nothing was restarted: ${why}`, { cause });
       });
       site.say(`${host}: ${part} can use ${added.join(', ')}`);

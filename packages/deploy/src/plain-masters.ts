@@ -33,7 +33,7 @@ export function judgeSealing(metrics: string, nowMs: number): Finding[] {
   const recent = [...lastMs].filter(([, atMs]) => nowMs - atMs < RECENT_MS).sort();
   const warnings = recent.map(
     ([master, atMs]) =>
-      `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: see docs/salt/sealed-bridge.md to seal them`,
+      `${master} sends plain requests, the last at ${new Date(atMs).toISOString()}: see docs/salt/sealed-bridge.md to seal them`,
   );
   if (SALT_BOX.test(metrics))
     warnings.push(
@@ -41,7 +41,7 @@ export function judgeSealing(metrics: string, nowMs: number): Finding[] {
     );
   if (warnings.length === 0)
     return [
-      { check: CHECK, ok: true, detail: 'no unsealed request within a day, or since the mergers started' },
+      { check: CHECK, ok: true, detail: 'no plain requests in the last day (or since the mergers started)' },
     ];
   return warnings.map((detail) => ({ check: CHECK, ok: true, warning: true, detail }));
 }

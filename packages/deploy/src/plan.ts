@@ -187,7 +187,9 @@ export function questionOf({
       ? [`give Redis a certificate that ${cutOff.join(', ')} cannot check without the new ca.crt`]
       : []),
     ...(losingKey.length > 0
-      ? [`drop a bridge key that ${losingKey.join(', ')} may still need to get pillars`]
+      ? [
+          `drop a bridge key that ${losingKey.join(', ')} may still need to get pillars (update the masters first)`,
+        ]
       : []),
     ...(interrupted.length > 0
       ? [`restart ${interrupted.join(', ')} while a host is missing, which interrupts the installation`]
@@ -273,6 +275,9 @@ function removalOf(part: Part): string {
   return isStateless(part) ? 'remove' : 'remove; its data stays';
 }
 
+/** The operator never sees these files, which `deploy` generates from colonnade.yaml. */
+const SETTINGS_FILES = ['start', 'sign-in'];
+
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function changeOf(
   { files, wanted, reloads }: ReturnType<typeof wantedOf>,
@@ -285,7 +290,8 @@ export function changeOf(
   if (found.started === wanted)
     return changed.length + removed.length > 0 ? `update ${[...changed, ...removed].join(', ')}` : undefined;
   if (reloads) return 'reload: its rights changed';
-  const reasons = Object.entries({ changed, removed }).flatMap(([how, names]) =>
+  const described = new Set(changed.map((name) => (SETTINGS_FILES.includes(name) ? 'its settings' : name)));
+  const reasons = Object.entries({ changed: [...described], removed }).flatMap(([how, names]) =>
     names.length > 0 ? `${names.join(', ')} ${how}` : [],
   );
   return `restart: ${reasons.join('; ') || 'its release or unit changed'}`;

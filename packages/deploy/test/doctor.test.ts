@@ -45,13 +45,13 @@ test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
   assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
 });
 
-test('warns about a master that sent any merger an unsealed request within the last day', () => {
+test('warns about a master that sent any merger a plain request within the last day', () => {
   const line = (master: string, day: number) =>
     `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
   const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);
   const [finding, ...others] = judgeSealing(metrics, 10 * 86_400_000);
   assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
-  assert.match(String(finding?.detail), /^west sends unsealed requests, the last at 1970-01-10T12:00/u);
+  assert.match(String(finding?.detail), /^west sends plain requests, the last at 1970-01-10T12:00/u);
   assert.equal(judgeSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
 });
 

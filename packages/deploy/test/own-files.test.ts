@@ -98,7 +98,7 @@ test('apply reports a hook that it removes', async (t) => {
   const runner = installed.find(({ part }) => part === 'hook-runner') as Installed;
   assert.equal(
     changeOf(wantedOf(site, runner, { folder: '/opt' }), runner),
-    'restart: start changed; hooks.d/pillar-changed/10-note removed',
+    'restart: its settings changed; hooks.d/pillar-changed/10-note removed',
   );
 });
 

@@ -3,13 +3,15 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { parse, parseAllDocuments, stringify } from 'yaml';
+import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
 import { makeRecoveryKey, RECIPES, shIn, skipWithoutPrograms } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { writeManifest } from '../src/backup/manifest.ts';
+import { readManifest, writeManifest } from '../src/backup/manifest.ts';
 import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
 import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
 import { rootKeySettings, TPM_FAULT_FILE, tpmFileOf } from '../src/config/root-key.ts';
@@ -25,6 +27,7 @@ import {
 } from '../src/index.ts';
 import { checkRetirement, checkStaysRetired } from '../src/retirement.ts';
 import { judgeTpmBinding } from '../src/root-key/examine.ts';
+import { adviseOnUnwrap, unwrapTrialOf } from '../src/root-key/hosts.ts';
 import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
 import { callApi } from '../src/servers/http.ts';
@@ -281,9 +284,15 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       streams: [],
     });
     await sh('rm -r secrets');
+    const broken = openProtected('recovery', { wrap: 'false' });
+    await requireRootKey(broken, at('backup'), await readManifest(at('backup')));
+    assert.throws(
+      () => protectRootKeys(broken),
+      /If the protector is gone, remove "root_key" and its "settings"/u,
+    );
     const questions: string[] = [];
-    const restore = (answer: () => Promise<void>) =>
-      restoreBackup(open({ ...SYSTEMD, release: at('missing') }, 'recovery'), at('backup'), {
+    const restore = (answer: () => Promise<void>, settings = {}) =>
+      restoreBackup(open({ ...SYSTEMD, settings, release: at('missing') }, 'recovery'), at('backup'), {
         replace: false,
         verify: false,
         confirm: (question) => answer().finally(() => questions.push(question)),
@@ -293,6 +302,10 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       /declined/u,
     );
     assert.match(String(questions[0]), /store the root key unprotected.*new bootstrap token/u);
+    await assert.rejects(
+      restore(async () => {}, { 'crypto-kms': { BAO_TOKEN_FILE: '/etc/colonnade/crypto-kms/bao-token' } }),
+      /bao-token.*remove its "settings"/u,
+    );
     await sh('[ ! -e secrets ]');
     // The missing release stops the restore before it contacts a host.
     await assert.rejects(
@@ -306,16 +319,54 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { at, open, openProtected } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
     await makeRecoveryKey(at('other'));
-    assert.throws(() => protect(openProtected('other')), /other cannot decrypt .*root_key\.recovery/u);
+    assert.throws(
+      () => protect(openProtected('other')),
+      /other does not match any key in root_key\.recovery/u,
+    );
     const wraps = {
       cat: /printed the root key itself/u,
       base64: /printed the root key itself/u,
       'cat >/dev/null': /printed nothing/u,
-      'cat >&2; exit 4': /root_key\.wrap failed with exit code 4: \[key\]\. If the protector is gone/u,
+      'cat >&2; exit 4': /root_key\.wrap failed with exit code 4: \[key\]$/u,
     };
     for (const [wrap, message] of Object.entries(wraps))
       assert.throws(() => protect(openProtected('recovery', { wrap })), message);
     assert.deepEqual(readdirSync(at('secrets')), ['.gitignore', 'root-key']);
+    protect(openProtected('recovery'));
+    assert.throws(() => protect(openProtected('recovery', { wrap: 'false' })), /If the protector is gone/u);
+  });
+
+  test("a trial prints the key's digest and warning, or else its errors", async (t) => {
+    const { openProtected, sh } = await prepare(t);
+    const site = openProtected('recovery');
+    protect(site);
+    const tryWith = (command: string) => sh(`KMS_ROOT_KEY_COMMAND='${command}'\n${unwrapTrialOf(site)}`);
+    assert.equal(await tryWith('echo key; echo noise >&2'), digest('key'));
+    assert.equal(
+      await tryWith('echo key; echo root key warning: soon >&2'),
+      `${digest('key')}\nwarning: soon`,
+    );
+    await assert.rejects(tryWith('echo denied >&2; exit 3'), {
+      stdout: '',
+      stderr: 'denied\n(exit code 3)\n',
+    });
+    assert.match(adviseOnUnwrap(openProtected()), /^Fix that.*only if the protector has a new key/u);
+    assert.doesNotMatch(adviseOnUnwrap(site), /is gone|--recovery-key/u);
+  });
+
+  test('transit.mjs says how to trust a private CA', async (t) => {
+    const { at, sh } = await prepare(t);
+    const ca = makeCa(at(''), 'Private CA');
+    const { certFile, keyFile } = ca.issue('bao');
+    await using server = createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const env = `BAO_ADDR=https://127.0.0.1:${(server.address() as AddressInfo).port} BAO_TOKEN_FILE=token`;
+    await assert.rejects(
+      sh(
+        `echo x >token; echo key | ${env} '${process.execPath}' ${RECIPES}/transit.mjs wrap transit/colonnade`,
+      ),
+      { stderr: /is not trusted: set NODE_EXTRA_CA_CERTS/u },
+    );
   });
 
   test('after an interruption at any file, the next run protects the same key', async (t) => {

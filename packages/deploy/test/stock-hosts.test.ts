@@ -1,14 +1,17 @@
 // Tests what `deploy` concludes from a host's answers, and how it configures a replica set that the operator runs.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { shIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { filesOf } from '../src/config/files.ts';
 import { credentialsIn } from '../src/credentials.ts';
+import { writeUnits } from '../src/hosts/install.ts';
 import { judgeHost } from '../src/hosts/requirements.ts';
 import type { Survey } from '../src/hosts/survey.ts';
 import { hostsOf, type Installation, instancesOf, openInstallation } from '../src/installation.ts';
+import { newIssuersOf } from '../src/issuers.ts';
 import { checkOutsideUsers } from '../src/servers/outside-mongodb.ts';
 import { findReplacedRoute } from '../src/servers/spare.ts';
 import { checkRuntimeSources, pendingUploads } from '../src/shipped/upload.ts';
@@ -67,7 +70,7 @@ test('a host gets only the programs that are missing or too old, for its archite
   assert.deepEqual(uploadsOf(three), ['nats-server x64']);
   assert.match(startOf(three, 'nats'), /^export PATH=\/opt\/colonnade\/runtime\/nats-server-2/u);
   const { faults } = judge(one, STOCK, { system: { ...system, machine: 's390x' } });
-  assert.match(faults.join(), /a needs node 24 or later, and has none/u);
+  assert.match(faults.join(), /a needs node 24 or later, which is not installed/u);
 });
 
 test('a host that has one of our programs follows the pin, even after it gets its own', async (t) => {
@@ -90,7 +93,7 @@ test('a program that reports no version number is quoted, not called missing', a
   const site = await siteOf(t, `${ONE}image: colonnade:1\n`);
   const faultsWith = (answer: string) => judge(site, { 'docker compose': answer }).faults;
   assert.deepEqual(faultsWith('Docker Compose version v2.29.1'), []);
-  assert.deepEqual(faultsWith(''), ['a needs docker compose 2 or later, and has none']);
+  assert.deepEqual(faultsWith(''), ['a needs docker compose 2 or later, which is not installed']);
   assert.deepEqual(faultsWith('Docker Compose version dev'), [
     'a needs docker compose 2 or later, and its version is unknown ("Docker Compose version dev")',
   ]);
@@ -175,4 +178,25 @@ test("with the operator's replica set, the routes of NATS tell which host a spar
     lost: 'a',
     spare: 'd',
   });
+});
+
+test('a unit file is replaced only if its text has changed', async (t) => {
+  const { dir } = await siteOf(t, ONE);
+  const file = path.join(dir, 'units/a.service');
+  async function write(text: string): Promise<number> {
+    await shIn(dir, `chown() { :; }\n${writeUnits({ [file]: text })}`);
+    assert.equal(readFileSync(file, 'utf8'), text);
+    return statSync(file).ino;
+  }
+  const first = await write('one\n');
+  assert.equal(await write('one\n'), first);
+  assert.notEqual(await write('two\n'), first);
+});
+
+test('an issuer is new until a host has it', async (t) => {
+  const people = '{issuer: "https://id.example", client_id: c, roles: [{group: g, role: admin}]}';
+  const site = await siteOf(t, `${ONE}sign_in: {people: ${people}}`);
+  const api = { part: 'pillar-api', host: 'a' } as const;
+  assert.deepEqual(newIssuersOf(site, []), ['https://id.example']);
+  assert.deepEqual(newIssuersOf(site, [{ ...api, files: filesOf(site, api), started: '' }]), []);
 });

@@ -5,7 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { SignJWT } from 'jose';
-import { startOpenBao } from '../../../test/bench/parts/openbao.ts';
+import { type OpenBao, startOpenBao } from '../../../test/bench/parts/openbao.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
 import {
   changeSecureBootState,
@@ -109,6 +109,23 @@ sh ${RECIPES}/pkcs11.sh unwrap colonnade 01 | base64`;
     await assertRecoversWithoutPlainCopy();
   });
 
+  /** Runs the manual's commands against an OpenBao without transit, and then revokes the hosts' token. */
+  async function followOpenBaoRecipe({ binary, url, token }: OpenBao): Promise<void> {
+    const page = await readFile(path.join(RECIPES, '../../docs/security/root-key.md'), 'utf8');
+    const [, recipe, wrap, unwrap] =
+      /### OpenBao.*?```text\n(.*?)```.*? wrap: (.*?)\n +unwrap: (.*?)\n/su.exec(page) ?? [];
+    const shell = `${exportsOf({ HOME: kms.dir, BAO_ADDR: url, RECIPES })} umask 022
+unset BAO_TOKEN VAULT_TOKEN; bao() { '${binary}' "$@"; }; node() { '${process.execPath}' "$@"; }`;
+    const hostToken = 'files/crypto-kms/bao-token';
+    await sh(`${shell}; bao login ${token}; bao secrets disable transit
+${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
+    const onHost = `${shell}; export BAO_TOKEN_FILE=${hostToken}; ${unwrap} <by-manual`;
+    assert.equal(await sh(`stat -c %a ${hostToken}; ${onHost} 2>&1`), `600\n${KEY}`);
+    await assert.rejects(sh(`${shell}; bao token revoke "$(cat ${hostToken})"; ${onHost}`), {
+      stderr: /answered 403.*may be revoked or expired.*replace it in files\/crypto-kms and apply/u,
+    });
+  }
+
   test("crypto-kms starts from OpenBao with a token or a pod's token, and from age once OpenBao is lost", async () => {
     await using bao = await startOpenBao();
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -149,6 +166,7 @@ sh ${RECIPES}/pkcs11.sh unwrap colonnade 01 | base64`;
     await bao.call('transit/keys/pillars/config', { min_decryption_version: 2 });
     await assert.rejects(sh(`${transit(asOperator, 'unwrap')} <earlier`), /answered 400/u);
     assert.equal(await sh(`${transit(asOperator, 'unwrap')} <wrapped`), KEY);
+    await followOpenBaoRecipe(bao);
     await bao[Symbol.asyncDispose]();
     await assert.rejects(start(`${transit(asOperator, 'unwrap')} <wrapped`), /did not answer/u);
     await assertRecoversWithoutPlainCopy();

@@ -16,6 +16,8 @@ export type OpenBao = AsyncDisposable & {
   version: string;
   seal(texts: readonly string[]): Promise<string[]>;
   open(sealed: readonly string[]): Promise<string[]>;
+  /** The path of the `bao` program. */
+  binary: string;
   pid: number;
   url: string;
   token: string;
@@ -79,6 +81,7 @@ export async function startOpenBao(storage: 'memory' | 'raft' = 'memory'): Promi
     };
     return {
       version: PACKAGE,
+      binary,
       pid,
       url: `http://${address}`,
       token,

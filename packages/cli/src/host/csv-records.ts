@@ -1,4 +1,5 @@
 import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import {
   asJson,
   describeRespelling,
@@ -8,7 +9,6 @@ import {
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import { closest } from '../terminal/closest.ts';
 import { given } from '../terminal/option-values.ts';
 import { readCsvTable } from './csv-table.ts';
 

@@ -1,14 +1,14 @@
 import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import type { Finding, Installation } from '@colonnade/deploy';
 import { fromPlain } from '@colonnade/value';
 import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { closest } from '../terminal/closest.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
-import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 
@@ -45,7 +45,10 @@ export const DEPLOY = [
       const opened = await open(session, options, { createSecrets: true });
       if (!options['dry-run']) return await apply(session, opened, options.renew, options.yes);
       const { deploy, site } = opened;
-      const changes = await deploy.listChanges(site, await deploy.makePlan(site, options.renew));
+      const plan = await deploy.makePlan(site, options.renew);
+      const changes = await deploy.listChanges(site, plan);
+      for (const issuer of deploy.newIssuersOf(site, plan.installed))
+        session.out.note(`the new issuer ${issuer} was not tried; apply tries it before restarting anything`);
       if (session.json) await session.out.json(fromPlain({ changes }));
       else await session.out.fields(changes.map(({ where, what, change }) => [`${where}: ${what}`, change]));
       session.out.note(`dry run: ${quantity(changes.length, 'change')}; nothing was changed`);
@@ -238,7 +241,7 @@ export const DEPLOY = [
         await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
       const restored = await deploy.restoreBackup(site, args.dir, {
         ...options,
-        confirm: (question) => confirm(question, options.yes),
+        confirm: (effect) => confirmEffect(effect, options.yes),
       });
       await report(session, { url: site.url, ...restored });
     },
@@ -264,7 +267,7 @@ async function apply(
 ): Promise<void> {
   const plan = await deploy.makePlan(site, renewed);
   const question = deploy.questionOf(plan);
-  if (question !== undefined) await confirm(question, yes);
+  if (question !== undefined) await confirmEffect(`this would ${question}`, yes);
   const steps = await deploy.apply(site, plan);
   await report(session, { url: deploy.reachableUrlOf(site), secrets: site.secrets.path('') });
   for (const step of steps) session.out.note(step);

@@ -1,4 +1,4 @@
-import { closest } from '../terminal/closest.ts';
+import { closest } from '@colonnade/contracts/closest';
 
 /** A minion whose pillar doesn't merge. */
 export type Failure = { id: string; why: string };

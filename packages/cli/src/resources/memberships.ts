@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Item } from '@colonnade/api-client';
 import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import { matchesGlob } from '@colonnade/estate-files';
 import { readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { showTable, textOf } from '../terminal/answers.ts';
-import { closest } from '../terminal/closest.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';

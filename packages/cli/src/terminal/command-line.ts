@@ -1,8 +1,8 @@
 import { quantity } from '@colonnade/contracts';
+import { closest } from '@colonnade/contracts/closest';
 import { Argument, Command as Commander, CommanderError, Option } from 'commander';
 import type { Command, Given, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { closest } from './closest.ts';
 import { forLocale } from './escape.ts';
 import { SECRET_IN_COMMAND_LINE } from './input.ts';
 import { sortByTask, taskOf } from './tasks.ts';

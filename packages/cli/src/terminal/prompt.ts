@@ -38,7 +38,18 @@ export const YES_OPTION = {
 export async function confirm(what: string, yes: boolean): Promise<void> {
   if (yes) return;
   if (!canAsk()) throw usageError(`${what}: add --yes, since there is no terminal to confirm on`);
-  const answer = await ask(`${escapeLine(what)}? Type "yes": `);
+  await requireYes(what);
+}
+
+/** Like `confirm`, for an effect that is described in full sentences. */
+export async function confirmEffect(effect: string, yes: boolean): Promise<void> {
+  if (yes) return;
+  if (!canAsk()) throw usageError(`${effect}. To continue without a terminal, add --yes`);
+  await requireYes(`${effect}. Continue`);
+}
+
+async function requireYes(question: string): Promise<void> {
+  const answer = await ask(`${escapeLine(question)}? Type "yes": `);
   if (answer.trim() !== 'yes') throw refusal('not confirmed; nothing was done');
 }
 

@@ -51,7 +51,10 @@ export async function restoreBackup(
   // Without a protected root key, the bootstrap token cannot stay retired.
   const unprotects = isUnprotecting(described, manifest);
   if (!unprotects) checkStaysRetired(described);
-  const ifGone = described.description.root_key === undefined ? '' : `. ${IF_GONE}`;
+  const ifUnprotected = unprotects
+    ? '. If only the lost protector needed them, remove its "settings" instead'
+    : '';
+  const ifGone = described.description.root_key === undefined ? ifUnprotected : `. ${IF_GONE}`;
   requireNamedFiles(described, `Backups do not include "files", so use your own copy${ifGone}`);
   await requireRootKey(described, dir, manifest);
   if (manifest.streams.some(isInbox) && !described.description.exchange)
@@ -90,7 +93,7 @@ async function restoreOnHosts(
   await preparePrograms(site, release);
   prepareSecrets(site);
   await prepareOwnFiles(site, dir);
-  await proveRootKeys(site, release);
+  await proveRootKeys(site, release, site.recoveryKey === undefined ? undefined : IF_GONE);
   if (replace) {
     for (const host of droppedHosts(site, installed))
       site.say(

@@ -44,6 +44,9 @@ async function openOwnKeys(
     // Otherwise a damaged file would look like a wrong recovery key.
     await verifyFiles(dir, { ...manifest, files: { [`${name}.age`]: hash } });
     const file = path.join(dir, `${name}.age`);
-    openedKeys.set(name, decryptWithRecovery(recoveryKey, readFileSync(file, 'utf8'), file));
+    openedKeys.set(
+      name,
+      decryptWithRecovery(recoveryKey, readFileSync(file, 'utf8'), `cannot decrypt ${file}`),
+    );
   }
 }

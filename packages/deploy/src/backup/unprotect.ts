@@ -19,11 +19,11 @@ export function isUnprotecting(
  */
 export async function writePlainKeys(
   site: Installation,
-  confirm: (question: string) => Promise<void>,
+  confirm: (effect: string) => Promise<void>,
 ): Promise<Installation> {
   const token = site.secrets.has('admin-token') ? '' : ', and create a new bootstrap token';
   await confirm(
-    `colonnade.yaml has no "root_key", so store the root key unprotected in ${site.secrets.path('root-key')} and on the hosts${token}`,
+    `colonnade.yaml has no "root_key". The restore will store the root key unprotected in ${site.secrets.path('root-key')} and on the hosts${token}`,
   );
   for (const name of ROOT_KEYS) {
     const key = openRootKey(site, name);

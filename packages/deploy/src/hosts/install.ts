@@ -8,7 +8,7 @@ import { compose } from '../runtimes/compose.ts';
 import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
 import { systemd, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
-import { briefLog, digest, type Files, messageOf } from '../text.ts';
+import { briefLog, digest, type Files, messageOf, sha256 } from '../text.ts';
 import type { Installed } from './installed.ts';
 import type { Release } from './release.ts';
 import { runOn } from './shell.ts';
@@ -153,9 +153,13 @@ export async function replaceFiles(
 const runPrivately = (site: Installation, host: string, script: string) =>
   runOn(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
 
-const writeUnits = (units: Files) =>
+/** Leaves unchanged files alone, because systemd asks for a reload as soon as a unit file is newer. */
+export const writeUnits = (units: Files): string =>
   Object.entries(units)
-    .map(([file, text]) => writeFile(file, text))
+    .map(
+      ([file, text]) =>
+        `if [ "$(cat ${file} 2>/dev/null | sha256sum)" != '${sha256(text)}  -' ]; then ${writeFile(file, text)}; fi`,
+    )
     .join('\n');
 
 function makeStateDir(site: Installation, runtime: Runtime, part: Part): string {

@@ -35,7 +35,7 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
   const faults = missing.map(({ program, least }) =>
     least === undefined
       ? `${host} needs ${program}`
-      : `${host} needs ${program} ${least} or later, and ${describeVersion(survey.programs[program])}`,
+      : `${host} needs ${program} ${least} or later, ${describeVersion(survey.programs[program])}`,
   );
   return {
     faults: [...faults, ...findOccupiedPorts(site, host, survey)],
@@ -46,9 +46,9 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
 }
 
 function describeVersion(answer = ''): string {
-  if (answer === '') return 'has none';
+  if (answer === '') return 'which is not installed';
   const version = numberIn(answer);
-  return version === undefined ? `its version is unknown ("${answer}")` : `has ${version}`;
+  return version === undefined ? `and its version is unknown ("${answer}")` : `and has ${version}`;
 }
 
 function requirementsOf(site: Installation, host: string): Requirement[] {

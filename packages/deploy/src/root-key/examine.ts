@@ -76,6 +76,11 @@ function judgeChecks(vitals: readonly Vitals[]): Finding[] {
   });
   if (findings.length > 0) return findings.sort((a, b) => a.check.localeCompare(b.check));
   return [
-    { check: 'root key', ok: true, warning: true, detail: 'no crypto-kms reports that it checks unwrap' },
+    {
+      check: 'root key',
+      ok: true,
+      warning: true,
+      detail: 'cannot be checked, because no crypto-kms answers or its regular checks are off',
+    },
   ];
 }

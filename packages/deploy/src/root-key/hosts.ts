@@ -11,14 +11,18 @@ import { hostsOf, type Installation, reachable } from '../installation.ts';
 import { messageOf } from '../text.ts';
 import { keyIdsOf, openRootKey, rootKeysInUse } from './keys.ts';
 import { RECIPES } from './programs.ts';
-import { deletePlainKeys, IF_GONE, plainKeysOf } from './protect.ts';
+import { deletePlainKeys, plainKeysOf } from './protect.ts';
 
 /**
  * Verifies that every crypto-kms host can decrypt the protected keys, before any running process is changed. With a
  * recovery key, the keys are first stored in the TPMs.
  * @throws ColonnadeError `misconfigured` for the first host that cannot
  */
-export async function proveRootKeys(site: Installation, release: Release): Promise<void> {
+export async function proveRootKeys(
+  site: Installation,
+  release: Release,
+  advice = adviseOnUnwrap(site),
+): Promise<void> {
   const { root_key } = site.description;
   if (root_key === undefined) return;
   await markNewHosts(site);
@@ -31,8 +35,6 @@ export async function proveRootKeys(site: Installation, release: Release): Promi
       await proveOn(site, host, release);
     } catch (thrown) {
       site.signal.throwIfAborted();
-      const advice =
-        site.recoveryKey === undefined ? 'For a new host, TPM or HSM, add --recovery-key FILE' : IF_GONE;
       throw new ColonnadeError(
         'misconfigured',
         `nothing was restarted: a host cannot decrypt the root key. ${withoutKeys(messageOf(thrown))}. ${advice}`,
@@ -51,20 +53,34 @@ rm -f ${TPM_FAULT_FILE}`;
   }
 }
 
+/** The recovery key only helps if the protector itself is new, so suggest it for nothing else. */
+export function adviseOnUnwrap({ description, recoveryKey }: Installation): string {
+  if (recoveryKey !== undefined) return 'Fix that and try again, or see docs/security/root-key.md#recover';
+  return description.root_key?.tpm
+    ? 'For a new host or TPM, add --recovery-key FILE'
+    : 'Fix that and try again. You need --recovery-key FILE only if the protector has a new key';
+}
+
 /**
- * Test-decrypts the keys on one host. Only each key's `digest` leaves the sandbox, and because printf is a shell
+ * Returns a script that prints each key's `digest`, followed by any warning from its command. Because printf is a shell
  * builtin, the key never appears in a process's arguments.
  */
+export function unwrapTrialOf(site: Installation): string {
+  const tryKey = (setting: string) => `{ errors=$({
+  key=$(timeout ${KEY_COMMAND_LIMIT_S} sh -c "$${setting}" 3>&-) || { echo "(exit code $?)" >&2; exit 1; }
+  printf '"%s"' "$key" | sha256sum | cut -c 1-12 >&3
+} 2>&1); } 3>&1 || { printf '%s\\n' "$errors" >&2; exit 1; }
+printf '%s\\n' "$errors" | sed -n 's/^root key warning: /warning: /p'\n`;
+  return rootKeysInUse(site).map(commandSettingOf).map(tryKey).join('');
+}
+
+/** Test-decrypts the keys on one host. The keys themselves never leave the sandbox. */
 async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
-  const lines = rootKeysInUse(site).map(
-    (
-      name,
-    ) => `key=$(timeout ${KEY_COMMAND_LIMIT_S} sh -c "$${commandSettingOf(name)}") || { echo "(exit code $?)" >&2; exit 1; }
-printf '"%s"' "$key" | sha256sum | cut -c 1-12\n`,
-  );
-  const files = serviceFiles(site, 'crypto-kms', host, lines.join(''));
-  const printed = await runTrial(site, { part: 'crypto-kms', host }, release, files);
-  if (printed !== keyIdsOf(site).join('\n'))
+  const files = serviceFiles(site, 'crypto-kms', host, unwrapTrialOf(site));
+  const lines = (await runTrial(site, { part: 'crypto-kms', host }, release, files)).split('\n');
+  const warnings = new Set(lines.filter((line) => line.startsWith('warning: ')));
+  for (const warning of warnings) site.say(`${host}: ${withoutKeys(warning)}`);
+  if (lines.filter((line) => !warnings.has(line)).join() !== keyIdsOf(site).join())
     throw new Error(
       `${host}: it gets another key. root_key.unwrap must print exactly what root_key.wrap has read`,
     );

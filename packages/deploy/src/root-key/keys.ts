@@ -92,7 +92,7 @@ function unprotect(site: Installation, name: RootKeyName): string {
   const { secrets, recoveryKey, description } = site;
   const [age, wrapped] = [`${name}.age`, `${name}.wrapped`];
   if (recoveryKey !== undefined && secrets.has(age))
-    return decryptWithRecovery(recoveryKey, secrets.get(age), secrets.path(age));
+    return decryptWithRecovery(recoveryKey, secrets.get(age), `cannot decrypt ${secrets.path(age)}`);
   const refuse = (why: string) => new ColonnadeError('misconfigured', why);
   if (recoveryKey !== undefined)
     throw refuse(`${secrets.path(age)} is missing: copy it from a backup, or run "colonnade deploy recover"`);

@@ -22,14 +22,14 @@ export function encryptForRecovery(key: string, recipients: readonly string[]): 
 
 /**
  * Decrypts with a recovery key. There is no time limit, because age may ask for a passphrase or a touch.
- * @param what the name of the ciphertext, for error messages
+ * @param failure what an error says about the recovery key, such as "cannot decrypt FILE"
  * @throws ColonnadeError `misconfigured`
  */
-export function decryptWithRecovery(recoveryKey: string, encrypted: string, what: string): string {
+export function decryptWithRecovery(recoveryKey: string, encrypted: string, failure: string): string {
   if (!existsSync(recoveryKey))
     throw new ColonnadeError('misconfigured', `--recovery-key: there is no file ${recoveryKey}`);
   const args = ['--decrypt', '--identity', path.resolve(recoveryKey)];
-  return String(run(`${recoveryKey} cannot decrypt ${what}: age`, 'age', args, { input: encrypted })).trim();
+  return String(run(`${recoveryKey} ${failure}: age`, 'age', args, { input: encrypted })).trim();
 }
 
 /**

@@ -17,7 +17,7 @@ import {
 import { decryptWithRecovery, encryptForRecovery, runProtector } from './programs.ts';
 
 export const IF_GONE =
-  'If the protector is gone, remove "root_key" from colonnade.yaml: see docs/security/root-key.md#if-the-protector-is-gone';
+  'If the protector is gone, remove "root_key" and its "settings" from colonnade.yaml: see docs/security/root-key.md#if-the-protector-is-gone';
 
 const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
 
@@ -105,19 +105,26 @@ export function protectRootKeys(site: Installation): void {
  */
 function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
   const { secrets, description } = site;
-  const key = openRootKey(site, name) ?? makeRootKey();
+  const existing = openRootKey(site, name);
+  const key = existing ?? makeRootKey();
   const age = `${name}.age`;
-  const opens = (encrypted: string, what: string) =>
-    decryptWithRecovery(recoveryKey, encrypted, what) === key;
+  // A restore into an empty folder has a key but no files.
+  const wasProtected = secrets.has(age) || (existing !== undefined && !secrets.has(name));
+  const opens = (encrypted: string, failure: string) =>
+    decryptWithRecovery(recoveryKey, encrypted, failure) === key;
   // Without an ID file, decrypting is the only way to confirm that the file being replaced holds the same key.
-  if (secrets.has(age) && !secrets.has(`${name}.id`) && !opens(secrets.get(age), secrets.path(age)))
+  if (
+    secrets.has(age) &&
+    !secrets.has(`${name}.id`) &&
+    !opens(secrets.get(age), `cannot decrypt ${secrets.path(age)}`)
+  )
     throw refuse(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
   const encrypted = encryptForRecovery(key, description.root_key?.recovery ?? []);
-  if (!opens(encrypted, 'what is encrypted for the keys in root_key.recovery'))
+  if (!opens(encrypted, 'does not match any key in root_key.recovery'))
     throw refuse('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
   const endings = extensionsOf(site, name);
-  if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key)]);
+  if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key, wasProtected)]);
   if (endings.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
   const proved = provedOf(site, name, (file) => new Map(files).get(file));
   return [
@@ -128,11 +135,13 @@ function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: stri
   ];
 }
 
-function wrap(site: Installation, key: string): string {
+function wrap(site: Installation, key: string, wasProtected: boolean): string {
   let wrapped: Buffer;
   try {
     wrapped = runProtector(site, 'wrap', Buffer.from(key));
   } catch (thrown) {
+    // During the first setup, there is no protector yet that could be gone.
+    if (!wasProtected) throw thrown;
     throw new ColonnadeError('misconfigured', `${messageOf(thrown)}. ${IF_GONE}`);
   }
   const text = wrapped.toString('latin1').replaceAll('\n', '');

@@ -17,8 +17,12 @@ import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { runKeyCommand } from './key-command.ts';
 
-/** Without `root`, crypto-kms has no keyring. */
-export type ConfiguredRoots = { root: RootKey | undefined; oldRoot: RootKey | undefined };
+/** Without `root`, crypto-kms has no keyring. `warning` comes from a key command. */
+export type ConfiguredRoots = {
+  root: RootKey | undefined;
+  oldRoot: RootKey | undefined;
+  warning?: string | undefined;
+};
 
 /**
  * Opens the keys that encrypt pillars: the keyring if there is a root key, and otherwise the configured KEK. With
@@ -54,7 +58,7 @@ export async function openKeys(
  * @throws ColonnadeError `misconfigured`
  */
 export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> {
-  const root = await loadRootKey('KMS_ROOT_KEY', {
+  const { key: root, warning } = await loadRootKey('KMS_ROOT_KEY', {
     file: config.rootKeyFile,
     base64: config.rootKeyBase64?.reveal(),
     command: config.rootKeyCommand?.reveal(),
@@ -66,26 +70,28 @@ export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> 
       `KMS_OLD_ROOT_KEY_${how} is set, but there is no new root key: set KMS_ROOT_KEY_${how}`,
     );
   }
-  return { root, oldRoot: await loadRootKey('KMS_OLD_ROOT_KEY', old) };
+  const ofOld = await loadRootKey('KMS_OLD_ROOT_KEY', old);
+  return { root, oldRoot: ofOld.key, warning: warning ?? ofOld.warning };
 }
 
 async function loadRootKey(
   prefix: string,
   { command, ...source }: KeySource & { command: string | undefined },
-): Promise<RootKey | undefined> {
+): Promise<{ key: RootKey | undefined; warning?: string | undefined }> {
   const names = { what: 'root key', file: `${prefix}_FILE`, base64: `${prefix}_B64` };
   if (command === undefined) {
     const key = loadKey(source, names);
-    return key === undefined ? undefined : toRootKey(key);
+    return { key: key === undefined ? undefined : toRootKey(key) };
   }
   const setting = `${prefix}_COMMAND`;
   const other = (['file', 'base64'] as const).find((kind) => source[kind] !== undefined);
   if (other !== undefined) throw misconfigured(`${names[other]} and ${setting} are both set; set one`);
-  const bytes = decodeBase64(await runKeyCommand(command, setting));
+  const { printed, warning } = await runKeyCommand(command, setting);
+  const bytes = decodeBase64(printed);
   // Don't let `toKey` suggest generating a key, because a new one wouldn't decrypt anything.
   if (bytes?.length !== KEY_BYTES)
     throw misconfigured(`${setting} must print the base64 of ${KEY_BYTES} bytes, and nothing else`);
-  return toRootKey(toKey(bytes, setting, names.what));
+  return { key: toRootKey(toKey(bytes, setting, names.what)), warning };
 }
 
 const HOW_TO = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
-import { explainKeyCommand, KEY_COMMAND_LIMIT_S } from '@colonnade/keyring';
+import { explainKeyCommand, KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
 
 type Options = { limitS?: number | undefined; env?: Readonly<Record<string, string>>; signal?: AbortSignal };
 
@@ -10,13 +10,17 @@ type Options = { limitS?: number | undefined; env?: Readonly<Record<string, stri
 type KeyCommandResult = { ending: number | string; printed: string; errors: string };
 
 /**
- * Runs a command with `sh -c` and returns the key that it prints.
+ * Runs a command with `sh -c` and returns the key that it prints, along with any warning.
  * @param setting the setting to name in errors, which never include the command or its standard output
  * @throws ColonnadeError `misconfigured` if the command fails or times out
  */
-export async function runKeyCommand(command: string, setting: string, limitS?: number): Promise<string> {
+export async function runKeyCommand(
+  command: string,
+  setting: string,
+  limitS?: number,
+): Promise<{ printed: string; warning: string | undefined }> {
   const { ending, printed, errors } = await tryKeyCommand(command, setting, { limitS });
-  if (ending === 0) return printed;
+  if (ending === 0) return { printed, warning: warningIn(errors) };
   throw new ColonnadeError('misconfigured', `${setting} ${explainKeyCommand(ending, errors)}`);
 }
 
@@ -48,6 +52,12 @@ export async function tryKeyCommand(
     throw new ColonnadeError('misconfigured', `${setting} did not finish within ${limitS} s`);
   });
   return { ending: code ?? endedBy, printed: printed.trim(), errors };
+}
+
+/** Finds the line with which a command reports a problem that hasn't stopped it yet. */
+export function warningIn(errors: string): string | undefined {
+  const warning = /^root key warning: (.+)$/mu.exec(errors)?.[1];
+  return warning === undefined ? undefined : withoutKeys(warning);
 }
 
 function killGroup(leader: number): void {

@@ -47,7 +47,7 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
   const cases: [string, RegExp][] = [
     [
       `${WORKS} >&2; exit $RETRY_EXIT_CODE`,
-      /^failed: KMS_ROOT_KEY_COMMAND failed with exit code 75: \[key\]$/u,
+      /^failed: the root key's unwrap command failed with exit code 75: \[key\]$/u,
     ],
     [`${WORKS}; echo 'root key warning: expires soon' >&2`, /^warning: expires soon$/u],
     [`${WORKS}; echo 'Using slot 0' >&2`, /^ok: $/u],
@@ -57,6 +57,13 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
     await behave(script);
     assert.match(await check(), expected);
   }
+});
+
+test('reports a warning from startup without running the command again', async (t) => {
+  const { behave, open, countRuns } = await prepare(t);
+  await behave(`${WORKS}; echo 'root key warning: expires soon' >&2`);
+  const last = (await open())?.last();
+  assert.deepEqual([last?.state, last?.cause, await countRuns()], ['warning', 'expires soon', 1]);
 });
 
 test('all replicas together try a wrong PIN once, until one of them starts again', async (t) => {

@@ -6,11 +6,11 @@ import { z } from 'zod';
 import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { ConfiguredRoots } from './configured-keys.ts';
-import { tryKeyCommand } from './key-command.ts';
+import { tryKeyCommand, warningIn } from './key-command.ts';
 
 type Report = NonNullable<Vitals['root_key']>;
 type Result = Omit<Report, 'at_ms'>;
-type KeyCommand = { setting: string; command: string; root: RootKey };
+type KeyCommand = { name: string; command: string; root: RootKey };
 
 export type RootKeyCheck = {
   last(): Report;
@@ -24,7 +24,6 @@ const zPause = z.object({ cause: z.string() });
 
 /** EX_TEMPFAIL. A command exits with this code to say that trying again cannot lock anything. */
 const RETRY_EXIT_CODE = 75;
-const WARNING = /^root key warning: (.+)$/mu;
 const CAUSE_CHARS = 600;
 const OK: Result = { state: 'ok', cause: '' };
 
@@ -36,13 +35,13 @@ const OK: Result = { state: 'ok', cause: '' };
  */
 export async function openRootKeyCheck(
   config: KmsConfig,
-  { root, oldRoot }: ConfiguredRoots,
+  { root, oldRoot, warning }: ConfiguredRoots,
   state: State,
   telemetry: Pick<Telemetry, 'rootKeyAtRisk'>,
 ): Promise<RootKeyCheck | undefined> {
   const commands = [
-    { setting: 'KMS_ROOT_KEY_COMMAND', command: config.rootKeyCommand?.reveal(), root },
-    { setting: 'KMS_OLD_ROOT_KEY_COMMAND', command: config.oldRootKeyCommand?.reveal(), root: oldRoot },
+    { name: "the root key's unwrap command", command: config.rootKeyCommand?.reveal(), root },
+    { name: "the old root key's unwrap command", command: config.oldRootKeyCommand?.reveal(), root: oldRoot },
   ].filter((one): one is KeyCommand => one.command !== undefined && one.root !== undefined);
   if (commands.length === 0 || config.rootKeyCheckS === 0) return undefined;
   if (await state.has(PAUSE)) await state.remove(PAUSE);
@@ -67,6 +66,7 @@ export async function openRootKeyCheck(
     isPauseUnsaved = false;
   }
 
+  if (warning !== undefined) report({ state: 'warning', cause: warning });
   return { last: () => last, run };
 }
 
@@ -84,18 +84,18 @@ async function checkAll(commands: readonly KeyCommand[], signal: AbortSignal): P
   return worst;
 }
 
-async function check({ setting, command, root }: KeyCommand, signal: AbortSignal): Promise<Result> {
+async function check({ name, command, root }: KeyCommand, signal: AbortSignal): Promise<Result> {
   const env = { RETRY_EXIT_CODE: String(RETRY_EXIT_CODE) };
-  const { ending, printed, errors } = await tryKeyCommand(command, setting, { env, signal });
+  const { ending, printed, errors } = await tryKeyCommand(command, name, { env, signal });
   if (ending !== 0) {
-    const cause = `${setting} ${explainKeyCommand(ending, errors)}`;
+    const cause = `${name} ${explainKeyCommand(ending, errors)}`;
     return { state: ending === RETRY_EXIT_CODE ? 'failed' : 'paused', cause };
   }
   // A pipeline such as `hsm-tool | base64` exits with 0 even after a wrong PIN, so this isn't safe to repeat either.
   if (!decodeBase64(printed)?.equals(root.key.export())) {
-    const what = `${setting} no longer prints the key that crypto-kms started with`;
+    const what = `${name} no longer prints the key that crypto-kms started with`;
     return { state: 'paused', cause: [what, withoutKeys(errors)].filter(Boolean).join(': ') };
   }
-  const warning = WARNING.exec(errors)?.[1];
-  return warning === undefined ? OK : { state: 'warning', cause: withoutKeys(warning) };
+  const warning = warningIn(errors);
+  return warning === undefined ? OK : { state: 'warning', cause: warning };
 }
