@@ -1,6 +1,14 @@
 // Tests what `deploy` concludes from a host's answers, and how it configures a replica set that the operator runs.
 import assert from 'node:assert/strict';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  lstatSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { shIn } from '../../../test/support/protectors.ts';
@@ -180,7 +188,7 @@ test("with the operator's replica set, the routes of NATS tell which host a spar
   });
 });
 
-test('a unit file is replaced only if its text has changed', async (t) => {
+test('a unit file is replaced only if its text has changed or it is a symlink, and its mode is reset', async (t) => {
   const { dir } = await siteOf(t, ONE);
   const file = path.join(dir, 'units/a.service');
   async function write(text: string): Promise<number> {
@@ -189,8 +197,14 @@ test('a unit file is replaced only if its text has changed', async (t) => {
     return statSync(file).ino;
   }
   const first = await write('one\n');
+  chmodSync(file, 0o666);
   assert.equal(await write('one\n'), first);
+  assert.equal(statSync(file).mode & 0o777, 0o644);
   assert.notEqual(await write('two\n'), first);
+  renameSync(file, `${file}.own`);
+  symlinkSync(`${file}.own`, file);
+  await write('two\n');
+  assert.ok(lstatSync(file).isFile());
 });
 
 test('an issuer is new until a host has it', async (t) => {

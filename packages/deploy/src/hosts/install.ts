@@ -153,13 +153,17 @@ export async function replaceFiles(
 const runPrivately = (site: Installation, host: string, script: string) =>
   runOn(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
 
-/** Leaves unchanged files alone, because systemd asks for a reload as soon as a unit file is newer. */
+/**
+ * Only resets the owner and mode of an unchanged file, because systemd asks for a reload as soon as a unit file is
+ * rewritten.
+ */
 export const writeUnits = (units: Files): string =>
   Object.entries(units)
-    .map(
-      ([file, text]) =>
-        `if [ "$(cat ${file} 2>/dev/null | sha256sum)" != '${sha256(text)}  -' ]; then ${writeFile(file, text)}; fi`,
-    )
+    .map(([file, text]) => {
+      const isSame = `[ "$(cat ${file} 2>/dev/null | sha256sum)" = '${sha256(text)}  -' ]`;
+      const reset = `chown 0:0 ${file}; chmod 644 ${file}`;
+      return `if [ ! -L ${file} ] && ${isSame}; then ${reset}; else ${writeFile(file, text)}; fi`;
+    })
     .join('\n');
 
 function makeStateDir(site: Installation, runtime: Runtime, part: Part): string {
