@@ -78,7 +78,7 @@ printf '%s\\n' "$errors" | sed -n 's/^root key warning: /warning: /p'\n`;
 async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
   const files = serviceFiles(site, 'crypto-kms', host, unwrapTrialOf(site));
   const lines = (await runTrial(site, { part: 'crypto-kms', host }, release, files)).split('\n');
-  const warnings = new Set(lines.filter((line) => line.startsWith('warning: ')));
+  const warnings = new Set(lines.filter((line) => line.startsWith('warning:')));
   for (const warning of warnings) site.say(`${host}: ${withoutKeys(warning)}`);
   if (lines.filter((line) => !warnings.has(line)).join() !== keyIdsOf(site).join())
     throw new Error(
