@@ -180,7 +180,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "{{ $labels.about }} is not responding to pillar-api."
+          summary: "{{ $labels.about }} is not responding."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: HostLacksServices
         expr: max by (about) (colonnade_health_problem{check="host"})

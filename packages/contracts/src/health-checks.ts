@@ -13,7 +13,7 @@ type HealthCheck = {
  * label of its metrics, and the alert rules.
  */
 export const HEALTH_CHECKS = {
-  service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ is not responding to pillar-api.' },
+  service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ is not responding.' },
   host: { kind: 'service', alert: 'HostLacksServices', summary: 'Services on host @ are not responding.' },
   leaders: { kind: 'service', alert: 'SeveralLeaders', summary: 'More than one @ is acting as leader.' },
   silent_master: {
