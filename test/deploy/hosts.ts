@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { startNetwork } from '../support/kube-nodes/network.ts';
-import { IN_OWN_CGROUP, REMOVE_CGROUP } from '../support/kube-nodes/nodes.ts';
+import { inOwnCgroup, removeCgroup } from '../support/kube-nodes/nodes.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { lendPrograms } from './programs.ts';
@@ -44,8 +44,13 @@ async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<
  * Starts three or more empty hosts as Linux namespaces, each with systemd, sshd and the programs that
  * docs/operate/install.md requires.
  * @param withheld the programs that the hosts do not get
+ * @param controllers the cgroup v1 controllers that the hosts may mount, each with a group of its own
  */
-export async function startHosts(count = 3, withheld: readonly string[] = []): Promise<Hosts> {
+export async function startHosts(
+  count = 3,
+  withheld: readonly string[] = [],
+  controllers: readonly string[] = [],
+): Promise<Hosts> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('hosts')).path;
   const network = started.use(await startNetwork(count));
@@ -73,7 +78,7 @@ export async function startHosts(count = 3, withheld: readonly string[] = []): P
       const script = [path.join(import.meta.dirname, 'host-init.sh'), root, programs, key, ...mounts];
       const args = [
         '-c',
-        IN_OWN_CGROUP,
+        inOwnCgroup(controllers),
         name,
         'ip',
         'netns',
@@ -99,7 +104,7 @@ export async function startHosts(count = 3, withheld: readonly string[] = []): P
         async () => (await run('ip', ['netns', 'pids', name])).stdout === '',
         { limitMs: 120_000, everyMs: 250 },
       );
-      await run('sh', ['-c', REMOVE_CGROUP, name]);
+      await run('sh', ['-c', removeCgroup(controllers), name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
     return { address, sh, boot, cutLink, restoreLink, destroy };

@@ -30,10 +30,14 @@ export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.
 const hookLogOf = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
 
 /** Boots the hosts. Nothing is installed yet. */
-export async function startSite(hostCount = 3, withheld: readonly string[] = []) {
+export async function startSite(
+  hostCount = 3,
+  withheld: readonly string[] = [],
+  controllers: readonly string[] = [],
+) {
   await using started = new AsyncDisposableStack();
   const operator = started.use(await createOperator());
-  const hosts = started.use(await startHosts(hostCount, withheld));
+  const hosts = started.use(await startHosts(hostCount, withheld, controllers));
   const collector = started.use(await startSpanCollector(hosts.gateway));
   await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);

@@ -114,13 +114,20 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
 
 /** Each systemd needs its own control group. These are the roots of the legacy, hybrid and unified layouts. */
 const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
-export const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
+const rootsOf = (controllers: readonly string[]) =>
+  [CGROUPS, ...controllers.map((name) => `/sys/fs/cgroup/${name}`)].join(' ');
+/** @param controllers more hierarchies to have a group in, if this machine has cgroup v1 */
+export const inOwnCgroup = (
+  controllers: readonly string[] = [],
+): string => `for root in ${rootsOf(controllers)}; do
   [ -e $root/cgroup.procs ] || continue
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
 exec "$@"`;
-/** Removes the control group that `IN_OWN_CGROUP` created. Its killed processes may take a moment to exit. */
-export const REMOVE_CGROUP = `for root in ${CGROUPS}; do
+/** Removes the control group that `inOwnCgroup` created. Its killed processes may take a moment to exit. */
+export const removeCgroup = (
+  controllers: readonly string[] = [],
+): string => `for root in ${rootsOf(controllers)}; do
   tries=0
   while [ -d $root/$0 ] && [ $tries -lt 50 ]; do
     find $root/$0 -depth -type d -exec rmdir {} + 2>/dev/null
@@ -155,7 +162,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
       const args =
         kind === 'plain'
           ? [...inside, ...boot]
-          : ['-c', IN_OWN_CGROUP, namespace, ...inside, '--cgroup', ...boot];
+          : ['-c', inOwnCgroup(), namespace, ...inside, '--cgroup', ...boot];
       const command = kind === 'plain' ? (args.shift() as string) : '/bin/sh';
       init = await startChild({ command, args, logFile });
     },
@@ -165,7 +172,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
       init?.signal('SIGKILL');
       await init?.exited;
       await waitFor('everything on the node to end', () => !isAlive(first), { limitMs: 60_000 });
-      if (kind === 'systemd') await run('/bin/sh', ['-c', REMOVE_CGROUP, namespace]);
+      if (kind === 'systemd') await run('/bin/sh', ['-c', removeCgroup(), namespace]);
     },
     async exec(...command) {
       if (init === undefined) throw new Error(`${name} is not started`);

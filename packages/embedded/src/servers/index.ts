@@ -1,4 +1,5 @@
 export { type Child, type ChildOptions, type Exit, startChild } from './child.ts';
+export { installDebian } from './debian.ts';
 export { compileNatsServer, findNatsServer, NATS_MODULE } from './find-nats.ts';
 export { findRedisServer } from './find-redis.ts';
 export type { FindOptions, FoundServer } from './find-server.ts';
