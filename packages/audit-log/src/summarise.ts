@@ -82,7 +82,7 @@ export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
   };
 }
 
-/** Returns what became of a change, and the other facts that its record has. */
+/** Returns the outcome of a change, along with the other details in its record. */
 export function outcomeOf(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
   const { annotations } = event;
   const [proposal, author] = [textOf(annotations, AUDIT_PROPOSAL), textOf(annotations, AUDIT_AUTHOR)];

@@ -86,7 +86,7 @@ const zFields = z.strictObject({
     .string('must be the URL of a replica set')
     .superRefine((url, context) => {
       const message = findUrlError(url);
-      // Unlike a plain string, this doesn't keep the rules for the whole file from being checked.
+      // With this form, unlike with a plain string, the rules for the whole file are still checked.
       if (message) context.addIssue({ code: 'custom', message });
     })
     .optional(),

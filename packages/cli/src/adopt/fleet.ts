@@ -94,7 +94,7 @@ export function planMinions(
   return adopted;
 }
 
-/** Adds the current memberships that must stay. Each keeps its distance from the end, because later ones win. */
+/** Adds the current memberships that must stay. Positions count from the end, because later ones win. */
 function keepMemberships(
   matched: readonly string[],
   current: readonly string[],

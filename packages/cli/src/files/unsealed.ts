@@ -49,7 +49,7 @@ export function noteUnsealed(plan: PlacedPlan, files: Files): string[] {
     );
 }
 
-/** Lists are skipped, because an item also takes a secret's position when that secret is removed. */
+/** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
 function listUnsealed({ changes = [], problems }: PlacedPlan, { folder, records, settings }: Files) {
   // The value may have been sealed since the last pull, and then the advice is to pull.
   if (problems.some(({ code }) => code === 'drift')) return [];

@@ -74,7 +74,7 @@ export const explain = defineCommand({
   },
 });
 
-/** A collection's pillarenv ends with its owner, whom a reader would mistake for the user who ran the command. */
+/** A collection's pillarenv ends with its owner's name, which a reader could mistake for the current user's. */
 function withoutOwners(found: Explanation): Explanation {
   return { ...found, pillarenv: found.pillarenv.replaceAll(/(?<=collection:[^,;]+);user:[^,]*/gu, '') };
 }

@@ -78,7 +78,7 @@ export const PROPOSALS = [
       if (plan.may.approve && options.confirm === undefined) await confirm('approve this', options.yes);
       const body = { digest: options.confirm ?? plan.digest };
       const approved = await api.call('POST /proposals/:id/approve', { params, body });
-      // A repeated approval succeeds although it is not offered. Any other is refused, without printing the plan.
+      // Without `may.approve`, only a repeated approval succeeds. Any other is refused before the plan is printed.
       if (!session.json && !plan.may.approve) await showProposal(session, proposal, plan);
       const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
       const isReady = now?.needs.every(({ approvals, approved_by }) => approved_by.length >= approvals);
@@ -203,7 +203,7 @@ async function showEnded(session: Session, proposal: Proposal): Promise<void> {
   );
 }
 
-/** Scripts compare `state`, so a pipe keeps it and gets the way that the proposal was closed in a row of its own. */
+/** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
 function endedFields(proposal: Proposal, isForPerson: boolean): Field[] {
   const { ended, state } = proposal;
   const fields = proposalFields(proposal, { withReasons: true });

@@ -53,7 +53,7 @@ rm -f ${TPM_FAULT_FILE}`;
   }
 }
 
-/** The recovery key only helps if the protector itself is new, so suggest it for nothing else. */
+/** Suggest the recovery key only if the protector itself is new, because it helps in no other case. */
 export function adviseOnUnwrap({ description, recoveryKey }: Installation): string {
   if (recoveryKey !== undefined) return 'Fix that and try again, or see docs/security/root-key.md#recover';
   return description.root_key?.tpm

@@ -54,7 +54,7 @@ export async function tryKeyCommand(
   return { ending: code ?? endedBy, printed: printed.trim(), errors };
 }
 
-/** Finds the line with which a command reports a problem that hasn't stopped it yet. */
+/** Finds the line in which a command warns of a problem that doesn't yet make it fail. */
 export function warningIn(errors: string): string | undefined {
   const warning = /^root key warning: (.+)$/mu.exec(errors)?.[1];
   return warning === undefined ? undefined : withoutKeys(warning);

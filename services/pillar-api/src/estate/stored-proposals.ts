@@ -48,7 +48,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
   ended?: { by: string; atMs: number; reason?: string | undefined; how?: Closing | undefined };
 };
 
-/** `used` means that an apply stored the proposal's secrets. Other side effects close a proposal without any of these. */
+/** `used` means that an apply stored the proposal's secrets. None is recorded if another side effect closed it. */
 export type Closing = 'withdrawn' | 'rejected' | 'used';
 
 export type Proposal = Omit<ProposalRecord, 'about'> & About;

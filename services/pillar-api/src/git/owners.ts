@@ -12,7 +12,7 @@ type Warning = NonNullable<PlanOutcome['warnings']>[number];
 
 const MOST_CHECKED = 100;
 
-/** Returns one warning for each repository that owns one of the first pillars that a proposal changes. */
+/** Warns once for each repository that owns a changed pillar. Only the first `MOST_CHECKED` changes are checked. */
 export async function warnOfDrift(store: Store, mutations: readonly Mutation[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const mutation of mutations.filter(({ kind }) => kind.startsWith('pillar.')).slice(0, MOST_CHECKED)) {

@@ -7,7 +7,7 @@ import { sealedIds } from '../secrets/sealed-ids.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'listProposals' | 'wasApplied'>;
 
-/** Takes a version and the ID of one of its secrets. Returns undefined if neither a proposal nor the history tells. */
+/** Takes a version and the ID of one of its secrets. Returns undefined if no proposal or version names a supplier. */
 export type FindSupplier = (
   version: Pick<PillarVersion, 'pid' | 'tick'>,
   id: string,
