@@ -81,6 +81,13 @@ test('a note says what happened to a list item or a secret', () => {
   assert.equal(contrast(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
 });
 
+test('a note never claims that two versions of a whole secret differ', () => {
+  const secret = (op: string) => ({ is_secret: true, op });
+  assert.equal(contrast(secret('restore'), 'was', secret('delete')), 'was deleted');
+  assert.equal(contrast(secret('restore'), 'was', secret('update')), 'was a secret that may differ');
+  assert.equal(contrast({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
+});
+
 function tell(request: string, more: Partial<Parameters<typeof describeAction>[0]> = {}): string {
   const [method = '', route = ''] = request.split(' ');
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, key]) => [key, 'N']));

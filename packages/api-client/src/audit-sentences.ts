@@ -230,6 +230,7 @@ function phraseOf(record: AuditAction): string {
   const { verb, name, kind, notes, outcome, facts } = record;
   const { from, to } = facts?.move ?? {};
   if (from && to) return from.pillarenv === to.pillarenv ? 'rename *' : 'move *';
+  if (facts?.is_restore) return 'put back *';
   const closing = CLOSINGS.get(outcome?.result ?? '');
   if (closing !== undefined) return closing;
   if (record.resource === 'review' && notes?.summary)

@@ -12,6 +12,7 @@ import {
   AUDIT_PROPOSAL,
   AUDIT_REASON,
   AUDIT_REPOSITORY,
+  AUDIT_RESTORED,
   AUDIT_RESULT,
   AUDIT_REVEALED_CLOCK,
   AUDIT_REVEALED_FIELDS,
@@ -101,6 +102,7 @@ function factsOf({ annotations }: ParsedEvent): AuditEntry['facts'] {
   return {
     ...(environment !== '' && { environment }),
     ...(move.to.name !== '' && { move }),
+    ...(textOf(annotations, AUDIT_RESTORED) === 'true' && { is_restore: true }),
     ...(textOf(annotations, AUDIT_EMERGENCY) === 'true' && { is_emergency: true }),
     ...(cause !== '' && { cause }),
   };

@@ -58,6 +58,8 @@ export const zAuditEntry = z.strictObject({
       /** The environment of a root pillar that is not in `base`. */
       environment: z.string().optional(),
       move: z.strictObject({ from: zPlace, to: zPlace }).optional(),
+      /** Whether a batch or a proposal put back an earlier version of the pillar. */
+      is_restore: z.boolean().optional(),
       /** Whether the caller asked for an emergency write, even if it was refused. */
       is_emergency: z.boolean().optional(),
       /** The `reason` of the error. */

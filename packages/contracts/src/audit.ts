@@ -50,6 +50,8 @@ export const AUDIT_MOVE = {
   from: { pillarenv: 'colonnade/from-scope', name: 'colonnade/from-name' },
   to: { pillarenv: 'colonnade/to-scope', name: 'colonnade/to-name' },
 } as const;
+/** Set to `true` on the record of one change in a batch, if it put back an earlier version of a pillar. */
+export const AUDIT_RESTORED = 'colonnade/restored';
 /** The `reason` of the error that a request ended with, such as `breaks_schema`. */
 export const AUDIT_CAUSE = 'colonnade/cause';
 /** Set to `true` on a completed request that only showed what it would change. */

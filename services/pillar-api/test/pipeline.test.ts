@@ -6,11 +6,20 @@ import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM, hooksRun } from '
 import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { auditedChange } from '../src/bulk/report.ts';
 import { DOORS } from '../src/change/doors.ts';
 import type { Check, Door } from '../src/estate/change.ts';
 import { checkRandomChanges } from './change-steps.ts';
 import { checkProtectedChanges } from './protected-steps.ts';
-import { type ApiWorld, assertProblem, plain, readStream, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  auditRecords,
+  plain,
+  readStream,
+  sendPlain,
+  startWorld,
+} from './support.ts';
 
 type Row = Record<string, unknown>;
 
@@ -630,4 +639,70 @@ describe('under a protection', () => {
 
   test('random changes reach a protected minion only by approval, trust or a recorded emergency', () =>
     checkProtectedChanges(world, ['east', 'west']));
+});
+
+describe('the audit records of an apply', () => {
+  const apply = ({ id }: Row, client = world.admin) =>
+    send('POST', `/proposals/${id}/apply`, undefined, client, {});
+  /** Waits for the record that a batch left for one object. */
+  const partOf = (name: string) =>
+    waitFor(`the audit record of ${name}`, async () =>
+      (await auditRecords(world.bus)).find(
+        ({ objectRef, annotations }) => objectRef?.name === name && annotations?.['colonnade/part-of'],
+      ),
+    );
+
+  test('name a protection that a proposal wrote', async () => {
+    await addCollection('audited');
+    const body = { collection: 'audited', approvers: ['lead'] };
+    const proposal = ok(await send('PUT', '/protections/guard?propose=true', body, world.admin, NEW));
+    ok(await apply(proposal));
+    const { verb, objectRef, annotations } = await partOf('guard');
+    assert.deepEqual([verb, objectRef?.resource], ['create', 'protections']);
+    assert.equal(annotations?.['colonnade/proposal'], proposal.id);
+    assert.match(annotations?.['colonnade/reason'] ?? '', /applied by/u);
+  });
+
+  test('tell a restore from a change', async () => {
+    await addCollection('restored');
+    const pillar = await addPillar('restored', 'comes_back', { value: 1 });
+    ok(await edit(pillar, 2));
+    const body = { tick: pillar.clock };
+    ok(await apply(ok(await send('POST', `/pillars/${pillar.pid}/restore?propose=true`, body))));
+    assert.equal((await partOf('comes_back')).annotations?.['colonnade/restored'], 'true');
+  });
+
+  test('name both ends of a move in the files', () => {
+    const place = { tgtType: 'root', tgtId: '', pillarenv: 'base', name: 'new' } as const;
+    const change = { kind: 'pillar.move', pid: 'p', expectTick: 1, place, value: 1 } as const;
+    const former = { formerScope: 'dev', formerName: 'old' };
+    assert.deepEqual(
+      auditedChange({ kind: 'pillar', key: '', scope: 'base', change, ...former }).annotations,
+      {
+        'colonnade/from-scope': 'dev',
+        'colonnade/from-name': 'old',
+        'colonnade/to-scope': 'base',
+        'colonnade/to-name': 'new',
+      },
+    );
+  });
+
+  test("keep the caller's own reason if the apply is refused", async () => {
+    await addCollection('refused');
+    const { pid } = await addPillar('refused', 'stays_sealed', { value: 'x', is_secret: true });
+    const proposal = ok(await send('POST', `/pillars/${pid}/unseal?propose=true`, {}));
+    const approver = await world.as(['viewer'], 'checker');
+    const body = { collection: 'refused', approvers: ['checker'] };
+    ok(await send('PUT', '/protections/refused', body, world.admin, NEW));
+    const { digest } = ok(await send('GET', `/proposals/${proposal.id}/effects`));
+    ok(await send('POST', `/proposals/${proposal.id}/approve`, { digest }, approver, {}));
+    const refused = await apply(proposal, approver);
+    assertDenied(refused, /decrypts a secret/u);
+    const record = await waitFor('the audit record of the refusal', async () =>
+      (await auditRecords(world.bus)).find(
+        ({ auditID, stage }) => auditID === refused.headers.get('audit-id') && stage === 'ResponseComplete',
+      ),
+    );
+    assert.equal(record.annotations?.['colonnade/reason'], 'Testing');
+  });
 });

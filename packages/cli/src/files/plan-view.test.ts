@@ -41,6 +41,18 @@ function sidesIn(output: string, removed: RegExp, added: RegExp): string[] {
   );
 }
 
+test('a diff does not say that a moved secret has changed', () => {
+  const tell = (form: object, changes_more = false) => {
+    const version = { name: 'key', at: '', by: 'ann', is_secret: true, ...form };
+    const from = { ...version, clock: 1n, op: 'create', pillarenv: 'base' };
+    const to = { ...version, clock: 2n, op: 'move', pillarenv: 'base', name: 'new_key' };
+    return diffLines({ from, to, value_changed: true, changes: [], changes_more } as unknown as Diff)[2];
+  };
+  assert.equal(tell({ hidden: false }), 'the same value');
+  assert.equal(tell({}), "it was encrypted again, so the values can't be compared");
+  assert.equal(tell({ hidden: false }, true), 'the value has changed');
+});
+
 test('two different values never look the same, in any format', () => {
   const version = (clock: bigint) => ({
     clock,

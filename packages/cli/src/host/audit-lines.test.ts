@@ -29,6 +29,7 @@ test('a terminal says what became of a write', () => {
     [403, { emergency: 'true' }, 'was not allowed to change nginx in web in an emergency'],
     [409, { result: 'held', cause: 'held' }, 'tried to change nginx in web, which needs approval'],
     [422, { cause: 'breaks_schema' }, 'failed to change nginx in web: it would break a schema'],
+    [200, { restored: 'true', 'part-of': 'a1' }, 'put back nginx in web, as part of /x'],
     [200, { 'dry-run': 'true' }, 'previewed a request to change nginx in web'],
     [200, { 'part-of': 'a1' }, 'changed nginx in web, as part of /x'],
     [

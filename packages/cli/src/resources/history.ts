@@ -187,15 +187,10 @@ export function versionValue(version: Version): string {
 }
 
 /** Formats the response of `GET /pillars/:pid/diff` for display. */
-export function diffLines({ from: before, to: after, value_changed, changes, changes_more }: Diff): string[] {
+export function diffLines(diff: Diff): string[] {
+  const { from: before, to: after, value_changed, changes, changes_more } = diff;
   if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
   const hasMarkers = before.hidden !== undefined || after.hidden !== undefined;
-  const state =
-    value_changed === null
-      ? 'a value was purged'
-      : value_changed
-        ? 'the value has changed'
-        : 'the same value';
   return [
     `--- ${versionText(before)}`,
     `+++ ${versionText(after)}`,
@@ -207,9 +202,20 @@ export function diffLines({ from: before, to: after, value_changed, changes, cha
       : [after.hidden ? 'it became hidden' : 'it became visible']),
     ...(changes.length > 0
       ? changes.flatMap((change) => changeLines(change, hasMarkers))
-      : [after.op === 'delete' ? 'the pillar was deleted' : state]),
+      : [after.op === 'delete' ? 'the pillar was deleted' : stateText(diff)]),
     ...(changes_more ? ['… and more'] : []),
   ];
+}
+
+/** Sums up a diff that lists no changes. `value_changed` is also true for a secret that was only encrypted again. */
+function stateText({ from, to, value_changed, changes_more }: Diff): string {
+  if (value_changed === null) return 'a value was purged';
+  if (changes_more) return 'the value has changed';
+  const isWholeSecret = ({ is_secret, hidden }: Diff['to']) => is_secret && hidden === undefined;
+  // Equal outlines have equal values, because a secret field gets a new ID whenever it is set.
+  if (!value_changed || !(isWholeSecret(from) || isWholeSecret(to))) return 'the same value';
+  if (!isWholeSecret(to)) return "it is no longer encrypted as a whole, so the values can't be compared";
+  return `it was encrypted ${isWholeSecret(from) ? 'again' : 'as a whole'}, so the values can't be compared`;
 }
 
 function versionText({ clock, at, by, op, name }: Diff['to']): string {

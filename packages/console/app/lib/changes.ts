@@ -31,7 +31,9 @@ function isReordering({ before, after }: Difference): boolean {
 /** Describes another value relative to the one shown: `was 30`, or `site9:port was 30` if one field differs. */
 export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): string {
   if (other.purged) return `${verb} a purged value`;
-  if (isWholeSecret(other)) return `${verb} a different secret`;
+  if (other.op === 'delete') return `${verb} deleted`;
+  // A move or a restore encrypts the same value again, so two versions of a secret may well be equal.
+  if (isWholeSecret(other)) return `${verb} a secret${isWholeSecret(shown) ? ' that may differ' : ''}`;
   const told = summarizeChanges(other, shown, ({ path, before, after, list }) => {
     if (list === undefined || (before !== NOT_SET && after !== NOT_SET)) return `${path} ${verb} ${before}`;
     const isAdded = (before === NOT_SET) === (verb === 'was');

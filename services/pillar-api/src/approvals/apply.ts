@@ -8,6 +8,7 @@ import {
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import { noteChange } from '../estate/audit-changes.ts';
 import type { Actor, Change, Content } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
@@ -86,8 +87,10 @@ export async function prepareApply(
       const { repository, commit } = proposal;
       if (repository !== undefined && commit !== undefined)
         await closeReplaced(parts, { repository, commit, by, atMs });
-      for (const { id: name, step } of rotations)
+      for (const { id: name, step } of rotations) {
         await rotateAuthority(parts, caller.principal, { name, step }, caller.call);
+        noteChange({ verb: 'create', objectRef: { resource: 'authorities', name, subresource: 'rotate' } });
+      }
     },
   };
 }

@@ -40,6 +40,8 @@ export type Planned = {
   scope?: string;
   /** The pillarenv that a moved pillar leaves. */
   formerScope?: string | undefined;
+  /** The name that a moved pillar had. */
+  formerName?: string | undefined;
   /** Identifies the pillar in audit records. */
   objectRef?: ObjectRef;
   isSecret?: boolean;

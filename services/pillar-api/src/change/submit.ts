@@ -8,7 +8,7 @@ import {
   type WriteOutcome,
 } from '@colonnade/contracts';
 import type { Clearance, EstateStore, Mutation } from '@colonnade/estate-store';
-import { noteChange, notePillars } from '../estate/audit-changes.ts';
+import { noteChange, notePillars, noteRecords } from '../estate/audit-changes.ts';
 import {
   type Change,
   type Gate,
@@ -191,7 +191,8 @@ export function createEstate(given: Parts): Estate {
     const { actor, bulk } = change;
     parts.onWritten(bulk === undefined ? withRuled(outcome) : [], bulk !== undefined);
     if (change.door !== 'automatic') noteWritten(change);
-    notePillars(outcome.events);
+    notePillars(outcome.events, outcome.mutations);
+    if (change.proposal !== undefined && bulk === undefined) noteRecords(outcome.mutations);
     for (const audited of bulk?.audited ?? []) noteChange(audited);
     // The change is already stored, so a failure from here on must not fail the request.
     await settle(actor.name, outcome, bulk !== undefined).catch(parts.onUnsettled);

@@ -7,12 +7,13 @@ import {
   AUDIT_MOVE,
   AUDIT_PROPOSAL,
   AUDIT_REASON,
+  AUDIT_RESTORED,
   AUDIT_RESULT,
   EVENT_DATA,
   type Operation,
   parseEnv,
 } from '@colonnade/contracts';
-import type { OutboxDraft } from '@colonnade/estate-store';
+import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
 import { currentNote } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
@@ -24,6 +25,19 @@ const INHERITED = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
 type Place = { pillarenv: string; name: string };
 
 const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };
+
+/** The audit resource of each kind of record, other than a pillar, that a proposal can write. */
+const RESOURCES: Readonly<Record<string, string>> = {
+  collection: 'collections',
+  inventory: 'inventories',
+  master: 'masters',
+  minion: 'minions',
+  protection: 'protections',
+  repository: 'repositories',
+  schema: 'schemas',
+};
+
+export const RESTORE_NOTE = { [AUDIT_RESTORED]: 'true' };
 
 /**
  * Runs a handler and adds its changes to `into`. Skips single-pillar requests, whose audit record already names the
@@ -50,7 +64,8 @@ export function noteChange(change: Changed): void {
 }
 
 /** Audits the pillars named in the events of a stored write. */
-export function notePillars(events: readonly OutboxDraft[]): void {
+export function notePillars(events: readonly OutboxDraft[], mutations: readonly Mutation[]): void {
+  const restored = new Set(mutations.flatMap((one) => (one.kind === 'pillar.restore' ? one.record.pid : [])));
   for (const { type, data } of events) {
     if (!type.startsWith('pillar.')) continue;
     const {
@@ -65,7 +80,25 @@ export function notePillars(events: readonly OutboxDraft[]): void {
     noteChange({
       verb: VERBS[type] ?? 'update',
       objectRef: pillarRef({ pid, name, tgtType, tgtId }),
-      annotations: { ...scopeNote(pillarenv).annotations, ...move },
+      annotations: { ...scopeNote(pillarenv).annotations, ...move, ...(restored.has(pid) && RESTORE_NOTE) },
+    });
+  }
+}
+
+/** Audits the records other than pillars that an applied proposal wrote, because its request names only the proposal. */
+export function noteRecords(mutations: readonly Mutation[]): void {
+  for (const mutation of mutations) {
+    const [kind = '', step = ''] = mutation.kind.split('.');
+    const resource = RESOURCES[kind];
+    if (resource === undefined || !['put', 'rule', 'delete'].includes(step)) continue;
+    const { id, master } = ('record' in mutation ? mutation.record : mutation) as {
+      id?: string;
+      master?: string;
+    };
+    const isNew = 'expect' in mutation && mutation.expect === 'absent';
+    noteChange({
+      verb: step === 'delete' ? 'delete' : isNew ? 'create' : 'update',
+      objectRef: { resource, namespace: master, name: id, ...(step === 'rule' && { subresource: step }) },
     });
   }
 }

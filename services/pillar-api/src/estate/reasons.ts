@@ -13,14 +13,23 @@ import type { EstateStore } from '@colonnade/estate-store';
 /** The current request's audit annotations. Its writes take their reason from here. */
 const running = new AsyncLocalStorage<{ notes: Record<string, string> | undefined }>();
 
+const STORED: ReadonlySet<string> = new Set<AuditResult>(['written', 'applied', 'emergency']);
+
 /**
  * Runs a handler and collects its annotations in `notes`. They are detached afterward, because background work that the
- * handler wakes outlives it.
+ * handler wakes outlives it. If it fails without storing its change, the record keeps the caller's own reason: the one
+ * that the handler prepared for the history describes a write that didn't happen.
  */
 export async function collectNotes<T>(notes: Record<string, string>, handle: () => Promise<T>): Promise<T> {
   const held: { notes: typeof notes | undefined } = { notes };
+  const given = notes[AUDIT_REASON];
   try {
     return await running.run(held, handle);
+  } catch (thrown) {
+    if (STORED.has(notes[AUDIT_RESULT] ?? '')) throw thrown;
+    if (given === undefined) delete notes[AUDIT_REASON];
+    else notes[AUDIT_REASON] = given;
+    throw thrown;
   } finally {
     held.notes = undefined;
   }

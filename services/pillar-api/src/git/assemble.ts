@@ -65,6 +65,7 @@ export async function planAssembled(
     key: `${place.pillarenv} ${place.name}`,
     scope: place.pillarenv,
     formerScope: found?.pillarenv,
+    formerName: found?.name,
     isSecret,
     change,
     objectRef: pillarRef(record),
