@@ -81,6 +81,15 @@ test('a note says what happened to a list item or a secret', () => {
   assert.equal(contrast(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
 });
 
+test('a note skips the long prefix that two keys share', () => {
+  const key = (end: string) => `ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAABAQ${end}`;
+  assert.equal(contrast({ value: key('new') }, 'was', { value: key('old') }), 'was …ABAQold');
+  assert.equal(
+    showChange({ value: { a: key('old') } }, { value: { a: key('new') } }),
+    'a: …ABAQold → …ABAQnew',
+  );
+});
+
 test('a note never claims that two versions of a whole secret differ', () => {
   const secret = (op: string) => ({ is_secret: true, op });
   assert.equal(contrast(secret('restore'), 'was', secret('delete')), 'was deleted');

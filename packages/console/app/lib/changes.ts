@@ -8,6 +8,10 @@ import { type Holder, holderOf, isWholeSecret, showBriefly, showField } from './
 /** The number of changes that fit on one line. */
 const CHANGES_IN_LINE = 3;
 const NOT_SET = 'not set';
+/** A note has room for about this many characters, so a longer common prefix would hide the difference. */
+const VISIBLE_CHARS = 24;
+/** How much of a dropped prefix is kept as context. */
+const CONTEXT_CHARS = 4;
 
 /** A change, formatted for display. For an item of a list, `list` is the path of that list. */
 type Shown = { path: string; before: string; after: string; list?: string | undefined };
@@ -39,7 +43,16 @@ export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): 
     const isAdded = (before === NOT_SET) === (verb === 'was');
     return `${list && `${list}: `}${isAdded ? 'added' : 'removed'} ${before === NOT_SET ? after : before}`;
   });
-  return told ?? `${verb} ${showBriefly(other)}`;
+  return told ?? `${verb} ${showFromDifference(readableOf(other), readableOf(shown)) ?? showBriefly(other)}`;
+}
+
+/** Shows a string without the long prefix that it shares with another, or returns undefined if there is none. */
+function showFromDifference(text: Value | undefined, other: Value | undefined): string | undefined {
+  if (typeof text !== 'string' || typeof other !== 'string' || text === other) return undefined;
+  let common = 0;
+  while (text[common] === other[common]) common += 1;
+  if (common <= VISIBLE_CHARS) return undefined;
+  return showBriefly({ value: `…${text.slice(common - CONTEXT_CHARS)}` });
 }
 
 /** Formats a change as `16 → 32`, or as `workers: 16 → 32` if one field differs. */
@@ -76,7 +89,7 @@ function describe(change: Difference, say: (change: Shown) => string): string {
   const unseen = isReordering(change) ? 'keys reordered' : describeUnseen(change);
   if (unseen !== undefined) return steps.length === 0 ? unseen : `${path}: ${unseen}`;
   const list = isItem ? escapeInvisible(writePath(steps.slice(0, -1))) : undefined;
-  return say({ path, before: showSide(before), after: showSide(after), list });
+  return say({ path, before: showSide(before, after), after: showSide(after, before), list });
 }
 
 /** Describes a replaced secret or a rotation, where the old and new values would tell a reader nothing. */
@@ -104,8 +117,8 @@ function resolvedChanges(before: Holder, after: Holder): Shown[] {
     }));
 }
 
-function showSide(side: Value | undefined): string {
-  return side === undefined ? NOT_SET : showBriefly(holderOf(side));
+function showSide(side: Value | undefined, other: Value | undefined): string {
+  return side === undefined ? NOT_SET : (showFromDifference(side, other) ?? showBriefly(holderOf(side)));
 }
 
 /** Returns the value as an outline, or undefined if it cannot be compared. */

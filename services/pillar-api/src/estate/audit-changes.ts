@@ -85,7 +85,7 @@ export function notePillars(events: readonly OutboxDraft[], mutations: readonly 
   }
 }
 
-/** Audits the records other than pillars that an applied proposal wrote, because its request names only the proposal. */
+/** Audits what an applied proposal wrote besides pillars, because its request names only the proposal. */
 export function noteRecords(mutations: readonly Mutation[]): void {
   for (const mutation of mutations) {
     const [kind = '', step = ''] = mutation.kind.split('.');
