@@ -8,10 +8,15 @@ import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
 const AT = '2026-01-05T02:07:24.925Z';
 
-/** Runs a command, by default on a terminal, against a server that gives every request the same answer. */
-async function shownFor(command: string, answer: object, { isPiped = false } = {}): Promise<string> {
-  await using server = http.createServer((_, response) => {
-    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
+/** Runs a command, by default on a terminal, against a server that has one answer, and may refuse one path. */
+async function shownFor(
+  command: string,
+  answer: object,
+  { isPiped = false, refuses = '' } = {},
+): Promise<string> {
+  await using server = http.createServer(({ url = '' }, response) => {
+    if (refuses && url.includes(refuses)) response.writeHead(403).end();
+    else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -21,7 +26,7 @@ async function shownFor(command: string, answer: object, { isPiped = false } = {
     cwd: process.cwd(),
   });
   const output = 'output' in ended ? ended.output : ended.stdout;
-  assert.equal(ended.code, 0, output);
+  assert.equal(ended.code === 0, refuses === '', output);
   return stripVTControlCharacters(output);
 }
 
@@ -102,13 +107,14 @@ test('a rejected proposal is called rejected, and keeps its state in a pipe', as
   const proposal = { ...PROPOSAL, ended: { by: 'lead', at: AT, reason: 'Too informal', how: 'rejected' } };
   assert.match(
     await shownFor('proposal get p1', proposal),
-    /^state +rejected$.*^rejected +by lead, at \S+: Too informal$/msu,
+    /^state +rejected$.*^rejected +by lead, at \S+: Too informal$.*^written +nothing$/msu,
   );
   assert.match(
     await shownFor('proposal get p1', proposal, { isPiped: true }),
     /^state +closed$.*^outcome +rejected$/msu,
   );
   assert.match(await shownFor('proposal list', { items: [proposal], next_cursor: null }), /^p1 +rejected /mu);
+  assert.match(await shownFor('proposal close p1', proposal), /^Rejected proposal p1/mu);
 });
 
 test('a proposal whose secret an apply stored is not called closed', async () => {
@@ -140,5 +146,42 @@ test('an open proposal gives the reasons for its approvals, and names no author 
   assert.match(
     shown,
     /ann approved it at \S+: Looks fine\n.*prod needs 1 approval \(from lead\) and has none\.\n.*keys .* Too few/u,
+  );
+});
+
+test('a change to a protection says what it covers before and after', async () => {
+  const row = { kind: 'protection', scope: 'protection prod', path: 'collection', secret: false };
+  const shown = await shownFor('proposal get p1', {
+    ...PROPOSAL,
+    state: 'open',
+    expires_at: '2999-01-01T00:00:00.000Z',
+    changes: [
+      { ...row, op: 'delete', before: 'shop' },
+      { ...row, op: 'create', after: 'data' },
+    ],
+    digest: 'd',
+    needs: [],
+    notes: [],
+    problems: [],
+    may: { approve: false, apply: false, close: false },
+  });
+  assert.match(shown, /~ protection prod +covers +"collection shop" -> "all minions"/u);
+  assert.match(shown, /~ protection prod +covers +"all minions" -> "collection data"/u);
+});
+
+test('an acknowledged emergency is called acknowledged', async () => {
+  const items = [{ ...PROPOSAL, state: 'overridden', waiting: false }];
+  assert.match(
+    await shownFor('proposal list', { items, next_cursor: null }),
+    /^p1 +emergency, acknowledged /mu,
+  );
+});
+
+test('an approval is reported even if the apply after it is refused', async () => {
+  const may = { approve: true, apply: false, close: false };
+  const answer = { ...PROPOSAL, digest: 'd', needs: [], notes: [], problems: [], may };
+  assert.match(
+    await shownFor('proposal approve p1 --apply --yes', answer, { refuses: '/apply' }),
+    /Your approval is recorded/u,
   );
 });

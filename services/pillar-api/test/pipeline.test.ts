@@ -612,7 +612,64 @@ describe('the table of entry points matches what the API rejects', () => {
   }
 });
 
+test('after a rename by hand, a plan advises a pull and not the opposite move', async () => {
+  await addCollection('vendors');
+  const scope = { kind: 'collection', id: 'vendors' };
+  const forms = { key: { '!secret': null }, login: { '!generate': 'password' } };
+  const key = await addPillar('vendors', 'key', { value: 'hunter2', is_secret: true });
+  const login = await addPillar('vendors', 'login', { outline: forms.login });
+  const run = await addRepository('vendors');
+  for (const { pid, name } of [key, login])
+    ok(await send('POST', `/pillars/${pid}/rename`, { name: `new_${name}` }));
+  const files = Object.entries(forms).map(([name, form]) => ({
+    kind: 'pillar',
+    scope,
+    name,
+    form,
+    hidden: false,
+  }));
+  const plan = await run('plan', [{ ...scope, name: 'vendors' }, ...files]);
+  const problems = plan.problems as Row[];
+  assert.deepEqual(new Set(problems?.map(({ code }) => code)), new Set(['drift']), JSON.stringify(plan));
+  const details = problems.map(({ detail }) => detail).join('\n');
+  assert.match(details, /^key in collection vendors was renamed to new_key by .*"colonnade pull" first/u);
+  assert.match(details, /^new_key in collection vendors was renamed from key by /mu);
+  assert.doesNotMatch(details, /"moved"/u);
+});
+
 describe('under a protection', () => {
+  test('the approver is told that a commit puts a plain value over a secret', async () => {
+    await addCollection('opened');
+    await addPillar('opened', 'key', { value: 'hunter2', is_secret: true });
+    const run = await addRepository('opened');
+    await protect('opened');
+    const scope = { kind: 'collection', id: 'opened' };
+    const file = { kind: 'pillar', scope, name: 'key', form: 'none', hidden: false };
+    const { id } = await run('apply', [{ ...scope, name: 'opened' }, file]);
+    const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
+    assert.match(String(notes), /key in collection opened replaces a secret .* stays in git's history/u);
+    ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
+  });
+
+  test('a proposal names the minions that lose a protection, and a later approver learns who withdrew it', async () => {
+    for (const id of ['wide', 'other']) await addCollection(id);
+    await addMinion('wide-1', ['wide']);
+    await addMinion('wide-2', ['wide', 'other']);
+    await protect('wide');
+    const notesOf = async (method: string, collection?: string | null) => {
+      const body = collection === undefined ? undefined : { collection, approvers: ['lead'] };
+      const { id } = ok(await send(method, '/protections/wide?propose=true', body));
+      const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
+      ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
+      const late = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
+      assert.match(String(plain(late).detail), /is closed; it was withdrawn by /u);
+      return String((notes as string[])[0]);
+    };
+    assert.match(await notesOf('PUT', null), /will cover all minions instead of collection wide\.$/u);
+    assert.match(await notesOf('PUT', 'other'), /1 minion will lose this protection: east\/wide-1\.$/u);
+    assert.match(await notesOf('DELETE'), /stop covering collection wide\. 2 minions will lose/u);
+  });
+
   test('a plan says that a protected collection cannot be deleted', async () => {
     await addCollection('kept');
     const run = await addRepository('kept');

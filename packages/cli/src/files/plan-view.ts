@@ -18,6 +18,7 @@ import {
   type Sides,
   viewChange,
   visibleName,
+  withProtectedMinions,
 } from '@colonnade/value/changes';
 import { outlineOf } from '@colonnade/value/outline';
 import { z } from 'zod';
@@ -108,7 +109,7 @@ export function viewChanges(
     const isConcealed = path !== undefined && conceals?.({ ...sides, path });
     return isConcealed ? { text: '(not shown: looks like a secret)', diff: [] } : showSides(sides);
   };
-  const rows = changes.map((one) => changeRow(one, show));
+  const rows = changes.map((one) => changeRow(withProtectedMinions(one), show));
   const diffs = new Set(rows.map(({ cells, diff }) => JSON.stringify([cells[1], diff])));
   const showOnce: Show = (sides, path = '') => {
     const shown = show(sides, path);

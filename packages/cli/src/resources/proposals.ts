@@ -8,6 +8,7 @@ import {
   zProposalPlan,
   zProposalView,
 } from '@colonnade/contracts';
+import { withProtectedMinions } from '@colonnade/value/changes';
 import { apiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -82,7 +83,7 @@ export const PROPOSALS = [
       if (!session.json && !plan.may.approve) await showProposal(session, proposal, plan);
       const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
       const isReady = now?.needs.every(({ approvals, approved_by }) => approved_by.length >= approvals);
-      const last = isReady ? await api.call('POST /proposals/:id/apply', { params }) : approved;
+      const last = isReady ? await applyApproved(session, params) : approved;
       if (session.json) await session.out.json(last);
       else
         session.out.note(
@@ -120,6 +121,16 @@ export const PROPOSALS = [
     fields: proposalFields,
   }),
 ];
+
+async function applyApproved(session: Session, params: { id: string }): Promise<Proposal> {
+  try {
+    return await session.api().call('POST /proposals/:id/apply', { params });
+  } catch (thrown) {
+    if (!session.json)
+      session.out.note('Your approval is recorded, but the request to apply the proposal failed.');
+    throw thrown;
+  }
+}
 
 /** Without a protection, the person who applies a move of secrets is its only reviewer. */
 function confirmingMoves(command: Command): Command {
@@ -206,9 +217,11 @@ async function showEnded(session: Session, proposal: Proposal): Promise<void> {
 /** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
 function endedFields(proposal: Proposal, isForPerson: boolean): Field[] {
   const { ended, state } = proposal;
-  const fields = proposalFields(proposal, { withReasons: true });
+  const changes = isForPerson ? proposal.changes.map(withProtectedMinions) : proposal.changes;
+  const fields = proposalFields({ ...proposal, changes }, { withReasons: true });
   if (!isForPerson)
     return ended?.how === undefined ? fields : [...fields, ['outcome', stateInWords(proposal)]];
+  if (state === 'closed' && ended?.how !== 'used') fields.push(['written', 'nothing']);
   return fields.map(([name, text]): Field => {
     if (name === 'state' && state !== 'open') return [name, stateInWords(proposal)];
     if (name !== 'ended' || ended === undefined) return [name, text];
@@ -270,7 +283,7 @@ function stateText({ state, waiting, outdated }: Proposal): string {
 
 function stateInWords(proposal: Proposal): string {
   const { state, waiting, ended } = proposal;
-  if (state === 'overridden') return waiting ? 'emergency, not acknowledged' : 'emergency';
+  if (state === 'overridden') return waiting ? 'emergency, not acknowledged' : 'emergency, acknowledged';
   return ended?.how === 'used' ? 'secret used' : (ended?.how ?? stateText(proposal));
 }
 

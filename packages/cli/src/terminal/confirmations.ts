@@ -4,6 +4,8 @@ import { textOf } from './answers.ts';
 
 type Confirm = (args: Given['args'], answer: ValueObject) => string;
 
+const CLOSINGS: Readonly<Record<string, string>> = { withdrawn: 'Withdrew', rejected: 'Rejected' };
+
 const memberships: Confirm = ({ id }, { collections, rule_collections: ruled }) => {
   const all = [collections ?? [], ruled ?? []].flat();
   return `Minion ${id} is in ${all.length === 0 ? 'no collection' : all.join(', ')}`;
@@ -45,7 +47,8 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'proposal acknowledge': ({ id }, { waiting }) =>
     `Acknowledged emergency ${id}${waiting === true ? '; it still needs another acknowledgment' : ''}`,
   'proposal apply': ({ id }) => `Applied proposal ${id}`,
-  'proposal close': ({ id }) => `Closed proposal ${id}`,
+  'proposal close': ({ id }, { ended }) =>
+    `${CLOSINGS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
   'protection delete': ({ name }) => `Deleted protection ${name}`,
   'protection set': ({ name }) => `Saved protection ${name}`,
   'repository create': ({ name }) => `Created repository ${name}`,

@@ -1,4 +1,4 @@
-import { type ChangeRow, nameScope, parseEnv, readOutline } from '@colonnade/contracts';
+import { type ChangeRow, nameScope, readOutline } from '@colonnade/contracts';
 import {
   deferredOf,
   type EstateStore,
@@ -9,6 +9,7 @@ import {
 import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
 import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
+import { nameEnv } from '../estate/name-env.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import { type Compared, changeRows } from '../git/change-rows.ts';
 import { collectionForm, pillarForm } from '../git/file-form.ts';
@@ -130,15 +131,6 @@ export function hasOtherSecrets(was: PillarDraft | undefined, is: PillarDraft): 
       .sort()
       .join() ?? (isSecret ? canonicalText(value) : '');
   return (was === undefined ? '' : secretsOf(was)) !== secretsOf(is);
-}
-
-export function nameEnv(pillarenv: string): string {
-  const env = parseEnv(pillarenv);
-  if (env.kind === 'plain') return nameScope({ kind: 'env', id: env.name });
-  if (env.kind === 'collection') return nameScope({ kind: 'collection', id: env.collectionId });
-  return env.kind === 'minion'
-    ? nameScope({ kind: 'minion', master: env.master, id: env.minionId })
-    : pillarenv;
 }
 
 async function compareRecord(store: Store, mutation: Mutation): Promise<Described[]> {

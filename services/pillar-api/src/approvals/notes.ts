@@ -8,13 +8,17 @@ import {
   trustedNames,
 } from '@colonnade/estate-store';
 import { canonicalText } from '@colonnade/value';
+import { showPath } from '@colonnade/value/outline';
 import { isLive, isSignIn } from '../auth/api-token.ts';
 import { holderOf } from '../auth/person.ts';
 import { pidOf, pillarAfter, reachesMinions } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
+import { nameEnv } from '../estate/name-env.ts';
 import { sourcesIn } from '../generated/slots.ts';
+import { isInList, pillarForm } from '../git/file-form.ts';
 import { nameSuppliers } from '../git/file-secrets.ts';
-import { idOf } from '../git/secret-markers.ts';
+import { fieldAt, idOf, secretsIn } from '../git/secret-markers.ts';
+import { notesOnCoverage } from './coverage.ts';
 import { knownName } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -32,7 +36,7 @@ const PURGES_HISTORY =
 
 export async function notesOnProposal(
   parts: Parts,
-  { fileSecrets, planned, renames }: Proposal,
+  { fileSecrets, planned, renames, repository }: Proposal,
   mutations: readonly Mutation[],
 ): Promise<string[]> {
   const { store } = parts.estate;
@@ -42,6 +46,11 @@ export async function notesOnProposal(
   for (const one of mutations) {
     if (one.kind === 'authority.rotate')
       notes.add('All certificates from this CA will be reissued. The effects do not show this.');
+    if (one.kind === 'protection.put' || one.kind === 'protection.delete') {
+      const [id, after] = one.kind === 'protection.put' ? [one.record.id, one.record] : [one.id, undefined];
+      for (const note of await notesOnCoverage(store, id, await store.getProtection(id), after))
+        notes.add(note);
+    }
     if (one.kind === 'protection.put') {
       const { createdTick = Number.POSITIVE_INFINITY } = (await store.getProtection(one.record.id)) ?? {};
       for (const note of await notesOnProtection(parts, { ...one.record, createdTick })) notes.add(note);
@@ -54,12 +63,25 @@ export async function notesOnProposal(
     const deferred = deferredOf(one);
     if (deferred !== undefined)
       notes.add(deferred.step === 'move' ? MOVE : noteOnUnseal(deferred.except ?? []));
+    else if (repository !== undefined && one.kind === 'pillar.update' && before && pillar)
+      for (const note of notesOnPlainValues(before, pillar)) notes.add(note);
     if (!recipesOf(pillar, fileSecrets?.reused).isSubsetOf(recipesOf(before))) notes.add(GENERATED);
     if (pillar !== undefined && !reachesMinions(pillar))
       notes.add(pillar.tgtType === 'minion' ? GENERATED : OF_TASKS);
   }
-  if (planned !== undefined) notes.add(`This comes from the plan with the digest ${planned.split(' ')[0]}.`);
+  if (planned !== undefined) notes.add(`The author's plan had the digest ${planned.split(' ')[0]}.`);
   return [...notes];
+}
+
+/** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
+function notesOnPlainValues(before: PillarRecord, after: PillarDraft): string[] {
+  const { form } = pillarForm(after);
+  return secretsIn(pillarForm(before).form)
+    .filter(({ path }) => !isInList(path) && typeof (fieldAt(form, path) ?? null) !== 'object')
+    .map(
+      ({ path }) =>
+        `${showPath(path, before.name)} in ${nameEnv(before.pillarenv)} replaces a secret with a plain value. It will be stored unencrypted, and stays in git's history.`,
+    );
 }
 
 function noteOnUnseal(except: readonly string[]): string {

@@ -152,15 +152,17 @@ async function withAuthorityScopes(store: Estate['store'], content: Content): Pr
   return { ...content, mutations: await Promise.all(mutations) };
 }
 
-export function notOpen({ state }: Proposal): ColonnadeError {
+export function notOpen({ state, ended }: Proposal): ColonnadeError {
   if (state === 'overridden')
     return new ColonnadeError(
       'conflict',
       'this is an emergency change and is already written; use "proposal acknowledge" to clear its alert',
     );
+  const isDeclined = ended?.how === 'rejected' || ended?.how === 'withdrawn';
+  const how = isDeclined ? `; it was ${ended.how} by ${ended.by}` : '';
   return new ColonnadeError(
     'conflict',
-    state === 'open' ? 'the proposal has just ended or expired' : `the proposal is ${state}`,
+    state === 'open' ? 'the proposal has just ended or expired' : `the proposal is ${state}${how}`,
   );
 }
 

@@ -4,7 +4,8 @@ import { pidOf, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
 import type { Content } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
-import { hasOtherSecrets, nameEnv } from './describe.ts';
+import { nameEnv } from '../estate/name-env.ts';
+import { hasOtherSecrets } from './describe.ts';
 import { compareWithPresent } from './outdated.ts';
 import { type ReplayParts, withReplayed } from './plan.ts';
 

@@ -61,10 +61,12 @@ export async function comparePillars(
           movedFrom: moved?.scope,
         });
       } catch (thrown) {
-        if (!(thrown instanceof MissingSecret) || found === undefined || moved) throw thrown;
+        if (!(thrown instanceof MissingSecret) || moved) throw thrown;
         const drift = await findDrift(store, estate, comparison.baseline, [subject]).next();
-        if (drift.done) throw thrown;
-        comparison.problems.push({ code: 'drift', line, detail: drift.value.detail });
+        if (drift.done || (found === undefined && !drift.value.wasMoved)) throw thrown;
+        const { detail, wasMoved } = drift.value;
+        const advice = wasMoved ? '. Run "colonnade pull" first' : '';
+        comparison.problems.push({ code: 'drift', line, detail: detail + advice });
       }
     });
   }

@@ -12,6 +12,7 @@ import {
 import { canonicalText, valuesIdentical } from '@colonnade/value';
 import { verbOfVersion } from '@colonnade/value/changes';
 import { showPath } from '@colonnade/value/outline';
+import { nameEnv } from '../estate/name-env.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import { everyProposal, type Proposal } from '../estate/stored-proposals.ts';
@@ -28,6 +29,7 @@ type Store = Pick<
   | 'snapshot'
   | 'readScopePage'
   | 'getVersion'
+  | 'getVersionBefore'
   | 'listVersions'
   | 'readStates'
   | 'readReasons'
@@ -48,7 +50,13 @@ export type Subject = {
 export type Baseline = { upTo: number; applied: number | undefined };
 
 /** A write that made a record drift. `tick` is missing if the history doesn't show it. */
-type Culprit = { verb: string; by?: string | undefined; atMs?: number | undefined; tick?: number };
+type Culprit = {
+  verb: string;
+  by?: string | undefined;
+  atMs?: number | undefined;
+  tick?: number;
+  isMove?: boolean;
+};
 
 const UNKNOWN: readonly Culprit[] = [
   { verb: 'possibly changed; the history does not go back to the last pull' },
@@ -66,13 +74,16 @@ export function knows({ upTo, applied }: Baseline, tick: number): boolean {
   return tick <= upTo || tick === applied;
 }
 
-/** Yields the subjects that have drifted, each with a sentence saying who changed it, when and why. */
+/**
+ * Yields the subjects that have drifted, each with a sentence saying who changed it, when and why. `wasMoved` is true if
+ * someone renamed or moved a pillar to or from that place.
+ */
 export async function* findDrift<S extends Subject>(
   store: Store,
   estate: OwnedEstate,
   baseline: Baseline,
   subjects: readonly S[],
-): AsyncGenerator<{ subject: S; detail: string }> {
+): AsyncGenerator<{ subject: S; detail: string; wasMoved: boolean }> {
   const { changed } = await readChanges(store, { ...estate.clock, tick: baseline.upTo });
   const keys = changed === 'all' ? undefined : new Set<string>(changed);
   const suspects = subjects.filter((subject) => {
@@ -90,7 +101,8 @@ export async function* findDrift<S extends Subject>(
         : judgePillar(store, past, subject, currentOf(estate, subject) as PillarRecord | undefined));
       if (culprits.length === 0) continue;
       emergencies ??= await readEmergencies(store);
-      yield { subject, detail: await describe(store, subject, culprits, emergencies) };
+      const detail = await describe(store, subject, culprits, emergencies);
+      yield { subject, detail, wasMoved: culprits.some(({ isMove }) => isMove) };
     }
   }
 }
@@ -169,7 +181,9 @@ async function judgePillar(
       if (differs && known === undefined && culprits.length === 0 && version.op === 'update') return UNKNOWN;
       const { updatedBy: by, updatedAtMs: atMs, tick } = version;
       const isSealed = previous?.purged && !version.purged && version.isSecret && version.op === 'update';
-      if (differs)
+      const move = differs ? await describeMove(store, pid, version, isHere(version)) : undefined;
+      if (move !== undefined) culprits.push({ verb: move, by, atMs, tick, isMove: true });
+      else if (differs)
         culprits.push({ verb: isSealed ? 'sealed' : verbOfVersion(version, previous), by, atMs, tick });
       // A replacement alone is not drift, but it belongs in the list of changes since the pull.
       else if (was !== undefined && hasNewSecret(was, version))
@@ -178,6 +192,22 @@ async function judgePillar(
     }
   }
   return culprits.length === 0 ? UNKNOWN : culprits.sort((a, b) => (a.tick ?? 0) - (b.tick ?? 0));
+}
+
+/** Says where a pillar came from or went to. Returns undefined if the version left it in its place. */
+async function describeMove(
+  store: Store,
+  pid: string,
+  version: PillarVersion,
+  hasArrived: boolean,
+): Promise<string | undefined> {
+  if (version.op !== 'move' && version.op !== 'restore') return undefined;
+  const former = await store.getVersionBefore(pid, version.tick);
+  if (former === undefined || former.op === 'delete') return undefined;
+  const [direction, other] = hasArrived ? (['from', former] as const) : (['to', version] as const);
+  const name = former.name === version.name ? undefined : showPath([], other.name);
+  if (former.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
+  return `moved ${direction} ${name === undefined ? '' : `${name} in `}${nameEnv(other.pillarenv)}`;
 }
 
 async function* versionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {

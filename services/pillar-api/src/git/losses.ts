@@ -1,5 +1,5 @@
 import { DEFAULT_MAX_DELETIONS, nameScope, quantity } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { type FoundMarker, markersIn, writePath, writeReference } from '@colonnade/value/outline';
 import { secretOutline } from '../secrets/sealed-ids.ts';
@@ -42,8 +42,12 @@ function deletionsOf({ scope, planned, before, after }: Difference, { collection
 /**
  * Lists what happens to secrets, and guards against losing generated values. Renaming a recipe in git looks harmless,
  * but gives every minion a new password.
+ * @param movedByHand pillars that need a pull, because an entry under `moved` would undo their move
  */
-export function checkSecrets(comparison: Comparison): void {
+export function checkSecrets(
+  comparison: Comparison,
+  movedByHand: ReadonlySet<PillarRecord | undefined>,
+): void {
   const { head, differences, problems, notes, secrets, suggester } = comparison;
   const keptOf = new Map<string, Set<string>>();
   for (const origin of differences.flatMap(({ origins = [] }) => origins)) {
@@ -72,6 +76,7 @@ export function checkSecrets(comparison: Comparison): void {
         secrets.push({ op: 'remove', detail: nameSecret(place, lost.path) });
         continue;
       }
+      if (movedByHand.has(stored)) continue;
       const isRegenerated = recipes.some((one) => isSamePath(one, lost));
       const suggestion = isRegenerated
         ? undefined

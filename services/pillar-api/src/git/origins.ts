@@ -149,7 +149,7 @@ async function restore(
   if (past.wasApplied) {
     const supplier = at.tag === '!generate' ? undefined : await findSupplier(past.source, idOf(past.marker));
     const supplied = supplier === undefined ? '' : `supplied by ${supplier.tokens[0].sub}, and `;
-    const ended = `${replaces ? 'replaced' : 'removed'} in an apply from ${removal.updatedBy} ${when}`;
+    const ended = `${replaces ? 'replaced' : 'removed'} when ${removal.updatedBy}'s commit was applied ${when}`;
     const detail = `${name} is restored from the history. It was ${supplied}${ended}.`;
     return [{ op: 'restore', ...past, supplier, detail }];
   }

@@ -84,12 +84,15 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   await checkAuthorities(parts, comparison);
   const isValid = problems.length === 0;
   const subjects = comparison.differences.flatMap(withFormerPlace);
-  for await (const { subject, detail } of findDrift(store, estate, comparison.baseline, subjects))
+  const movedByHand = new Set<PillarRecord | undefined>();
+  for await (const { subject, detail, wasMoved } of findDrift(store, estate, comparison.baseline, subjects)) {
     problems.push({ code: 'drift', line: subject.line, detail });
+    if (wasMoved) movedByHand.add(subject.stored);
+  }
   await checkUnseenSecrets(store, comparison);
   await noteKeptReplacements(store, comparison);
   checkDeletions(comparison);
-  checkSecrets(comparison);
+  checkSecrets(comparison, movedByHand);
   if (problems.some(({ code }) => code === 'drift'))
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
   noteUnlistedEnvs(comparison);

@@ -6,7 +6,7 @@ import type {
   ProposalPlan,
   ProposalView,
 } from '@colonnade/contracts';
-import { describeCoverage } from '@colonnade/value/changes';
+import { describeCoverage, withProtectedMinions } from '@colonnade/value/changes';
 import { escapeInvisible, type Value } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { address, linkTo } from '../../lib/address.ts';
@@ -28,7 +28,7 @@ export function Changes({ rows, more, hasValues }: { rows: Change[]; more: numbe
     <section class="sheet" aria-label="Changes">
       <h2>Changes</h2>
       <ul>
-        {rows.map((row) => (
+        {rows.map(withProtectedMinions).map((row) => (
           <li>
             <p>
               {DEEDS[row.op]} {row.path && <b class="mono">{escapeInvisible(row.path)}</b>}

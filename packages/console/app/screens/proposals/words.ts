@@ -4,5 +4,5 @@ export function describeState({ state, waiting, outdated, ended }: ProposalView)
   if (state === 'open' && outdated !== undefined) return 'outdated';
   if (ended?.how === 'used') return 'secret used';
   if (state !== 'overridden') return ended?.how ?? state;
-  return waiting ? 'emergency, not acknowledged' : 'emergency';
+  return waiting ? 'emergency, not acknowledged' : 'emergency, acknowledged';
 }

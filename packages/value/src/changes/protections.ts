@@ -1,0 +1,19 @@
+import type { Value } from '../value.ts';
+
+type Row = { op: string; kind: string; path: string; before?: Value | undefined; after?: Value | undefined };
+
+/**
+ * Restates a change to a protection's collection as a change to what it covers. A protection without a collection
+ * covers all minions, so widening it would otherwise read as a removal, and narrowing it as an addition.
+ */
+export function withProtectedMinions<R extends Row>(row: R): R {
+  const { kind, path, before, after } = row;
+  if (kind !== 'protection' || path !== 'collection') return row;
+  const hasValues = before !== undefined || after !== undefined;
+  const sides = hasValues ? { before: covered(before), after: covered(after) } : {};
+  return { ...row, op: 'update', path: 'covers', ...sides };
+}
+
+function covered(collection: Value | undefined): string {
+  return typeof collection === 'string' ? `collection ${collection}` : 'all minions';
+}
