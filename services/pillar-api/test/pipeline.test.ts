@@ -615,7 +615,7 @@ describe('the table of entry points matches what the API rejects', () => {
 test('after a rename by hand, a plan advises a pull and not the opposite move', async () => {
   await addCollection('vendors');
   const scope = { kind: 'collection', id: 'vendors' };
-  const forms = { key: { '!secret': null }, login: { '!generate': 'password' } };
+  const forms = { key: { '!secret': null }, login: { '!generate': { type: 'password' } } };
   const key = await addPillar('vendors', 'key', { value: 'hunter2', is_secret: true });
   const login = await addPillar('vendors', 'login', { outline: forms.login });
   const run = await addRepository('vendors');
@@ -640,12 +640,14 @@ test('after a rename by hand, a plan advises a pull and not the opposite move', 
 describe('under a protection', () => {
   test('the approver is told that a commit puts a plain value over a secret', async () => {
     await addCollection('opened');
+    await addMinion('opened-1', ['opened']);
     await addPillar('opened', 'key', { value: 'hunter2', is_secret: true });
     const run = await addRepository('opened');
     await protect('opened');
     const scope = { kind: 'collection', id: 'opened' };
     const file = { kind: 'pillar', scope, name: 'key', form: 'none', hidden: false };
-    const { id } = await run('apply', [{ ...scope, name: 'opened' }, file]);
+    const answer = await run('apply', [{ ...scope, name: 'opened' }, file]);
+    const id = answer.id ?? assert.fail(JSON.stringify(answer));
     const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
     assert.match(String(notes), /key in collection opened replaces a secret .* stays in git's history/u);
     ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));

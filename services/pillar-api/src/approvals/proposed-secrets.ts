@@ -3,8 +3,8 @@ import { deferredOf, type Mutation, type PillarDraft, readProposed } from '@colo
 import { pidOf, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
 import type { Content } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readProposal } from '../estate/stored-proposals.ts';
 import { nameEnv } from '../estate/name-env.ts';
+import { readProposal } from '../estate/stored-proposals.ts';
 import { hasOtherSecrets } from './describe.ts';
 import { compareWithPresent } from './outdated.ts';
 import { type ReplayParts, withReplayed } from './plan.ts';
