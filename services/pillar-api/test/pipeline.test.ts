@@ -641,15 +641,15 @@ describe('under a protection', () => {
   test('the approver is told that a commit puts a plain value over a secret', async () => {
     await addCollection('opened');
     await addMinion('opened-1', ['opened']);
-    await addPillar('opened', 'key', { value: 'hunter2', is_secret: true });
+    await addPillar('opened', 'db', { outline: { key: { '!secret': 'hunter2' } } });
     const run = await addRepository('opened');
     await protect('opened');
     const scope = { kind: 'collection', id: 'opened' };
-    const file = { kind: 'pillar', scope, name: 'key', form: 'none', hidden: false };
+    const file = { kind: 'pillar', scope, name: 'db', form: { key: 'none' }, hidden: false };
     const answer = await run('apply', [{ ...scope, name: 'opened' }, file]);
     const id = answer.id ?? assert.fail(JSON.stringify(answer));
     const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
-    assert.match(String(notes), /key in collection opened replaces a secret .* stays in git's history/u);
+    assert.match(String(notes), /db:key in collection opened replaces a secret .* stays in git's history/u);
     ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
   });
 
