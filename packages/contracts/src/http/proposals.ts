@@ -173,6 +173,6 @@ export const PROPOSAL_OPERATIONS = [
   operation('POST /proposals/:id/acknowledge', {
     ...SINGLE_PROPOSAL,
     summary:
-      "Acknowledges an emergency write. The caller must be an approver other than the author, or an admin if no protection applies",
+      'Acknowledges an emergency write. The caller must be an approver other than the author, or an admin if no protection applies',
   }),
 ] as const;
