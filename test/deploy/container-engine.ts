@@ -1,4 +1,5 @@
 // Runs Docker on a simulated host. The engine never touches this machine's network, firewall or kernel settings.
+import path from 'node:path';
 import { installFromConda } from '../support/conda.ts';
 import { unpackContainerTools } from './container-tools.ts';
 import type { Host } from './hosts.ts';
@@ -28,9 +29,10 @@ export async function startEngine(
   archives: readonly string[],
 ): Promise<void> {
   const [tools, compose] = [await unpackContainerTools(), await installFromConda('deployTools')];
+  const daemons = path.join(tools, 'root/usr/sbin');
   const ssh = `ssh ${hosts.ssh.join(' ')} ${host.address}`;
   await host.sh('mount -t tmpfs -o mode=755 tmpfs /usr/local; mkdir /usr/local/bin');
-  await operator.run(`tar -c -C '${compose}' docker-compose -C '${tools}/root/usr/sbin' dockerd docker-proxy runc \\
+  await operator.run(`tar -c -C '${compose}' docker-compose -C '${daemons}' dockerd docker-proxy runc \\
   -C ../bin docker docker-init tini-static containerd containerd-shim-runc-v2 | ${ssh} tar -x -C /usr/local/bin`);
   await host.sh(`set -e
 mkdir -p $(dirname ${PLUGIN}); ln -s /usr/local/bin/docker-compose ${PLUGIN}
