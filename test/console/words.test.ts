@@ -94,6 +94,7 @@ test('a note never claims that two versions of a whole secret differ', () => {
   const secret = (op: string) => ({ is_secret: true, op });
   assert.equal(contrast(secret('restore'), 'was', secret('delete')), 'was deleted');
   assert.equal(contrast(secret('restore'), 'was', secret('update')), 'was a secret that may differ');
+  assert.equal(contrast(secret('delete'), 'was', secret('update')), 'was a secret');
   assert.equal(contrast({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
 });
 

@@ -144,7 +144,9 @@ export function tellAction(record: AuditAction): string {
   const { result, proposal = '' } = record.outcome ?? {};
   const emergency = result === 'emergency' ? ' in an emergency' : '';
   const id = proposal === '' || proposal === object ? '' : ` (proposal ${proposal})`;
-  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}`;
+  // The calling service may record the same action, so this line must not read as a second one.
+  const source = record.uri.startsWith('nats:colonnade.kms.') ? ' (in crypto-kms)' : '';
+  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}${source}`;
 }
 
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */

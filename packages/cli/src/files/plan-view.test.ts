@@ -49,7 +49,7 @@ test('a diff does not say that a moved secret has changed', () => {
     return diffLines({ from, to, value_changed: true, changes: [], changes_more } as unknown as Diff)[2];
   };
   assert.equal(tell({ hidden: false }), 'the same value');
-  assert.equal(tell({}), "it was encrypted again, so the values can't be compared");
+  assert.equal(tell({}), "the secret may have been replaced; encrypted values can't be compared");
   assert.equal(tell({ hidden: false }, true), 'the value has changed');
 });
 

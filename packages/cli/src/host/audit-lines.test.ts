@@ -60,7 +60,10 @@ test('a terminal says what a request did, whatever its HTTP method', () => {
     [tell('create', motd('minion'), 201, { minion: 'east/db-1' }), 'created motd in east/db-1'],
     [tell('delete', motd('root'), 204, { environment: 'dev' }), 'deleted motd in environment dev'],
     [tell('get', motd('root'), 404), 'failed to read motd in base'],
-    [tell('reveal', motd('root'), 200, {}, 'nats:kms'), 'revealed motd in base or another environment'],
+    [
+      tell('reveal', motd('root'), 200, {}, 'nats:colonnade.kms.v1.open.api'),
+      'revealed motd in base or another environment (in crypto-kms)',
+    ],
     [
       tell('create', { resource: 'tokens' }, 201, { location: '/tokens/t1', summary: 'user: ed' }),
       'created token t1 (user: ed)',

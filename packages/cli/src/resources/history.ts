@@ -215,7 +215,8 @@ function stateText({ from, to, value_changed, changes_more }: Diff): string {
   // Equal outlines have equal values, because a secret field gets a new ID whenever it is set.
   if (!value_changed || !(isWholeSecret(from) || isWholeSecret(to))) return 'the same value';
   if (!isWholeSecret(to)) return "it is no longer encrypted as a whole, so the values can't be compared";
-  return `it was encrypted ${isWholeSecret(from) ? 'again' : 'as a whole'}, so the values can't be compared`;
+  if (!isWholeSecret(from)) return "it was encrypted as a whole, so the values can't be compared";
+  return "the secret may have been replaced; encrypted values can't be compared";
 }
 
 function versionText({ clock, at, by, op, name }: Diff['to']): string {

@@ -37,7 +37,8 @@ export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): 
   if (other.purged) return `${verb} a purged value`;
   if (other.op === 'delete') return `${verb} deleted`;
   // A move or a restore encrypts the same value again, so two versions of a secret may well be equal.
-  if (isWholeSecret(other)) return `${verb} a secret${isWholeSecret(shown) ? ' that may differ' : ''}`;
+  const mayDiffer = isWholeSecret(shown) && shown.op !== 'delete';
+  if (isWholeSecret(other)) return `${verb} a secret${mayDiffer ? ' that may differ' : ''}`;
   const told = summarizeChanges(other, shown, ({ path, before, after, list }) => {
     if (list === undefined || (before !== NOT_SET && after !== NOT_SET)) return `${path} ${verb} ${before}`;
     const isAdded = (before === NOT_SET) === (verb === 'was');
