@@ -17,12 +17,6 @@ groups:
         annotations:
           summary: "pillar-api answers with errors."
           runbook: docs/operate/troubleshooting.md#http
-      - alert: EventsWait
-        expr: max(colonnade_api_outbox_oldest_age_seconds) > 60
-        labels: { severity: warning }
-        annotations:
-          summary: "NATS is not accepting events. Changes still work, but hooks and generations are delayed."
-          runbook: docs/operate/troubleshooting.md#nats
       - alert: NoMerger
         expr: absent(colonnade_merger_redis_usable == 1)
         for: 1m
@@ -56,15 +50,6 @@ groups:
         annotations:
           summary: "A key has encrypted over a billion values."
           runbook: docs/security/keys.md#key-usage-limit
-      - alert: HookFails
-        expr: >-
-          increase(colonnade_hooks_total{status=~"error|killed|unknown"}[15m]) > 0
-          or (colonnade_hooks_total{status=~"error|killed|unknown"} > 0
-          unless colonnade_hooks_total{status=~"error|killed|unknown"} offset 15m)
-        labels: { severity: warning }
-        annotations:
-          summary: "A hook of {{ $labels.event }} failed."
-          runbook: docs/operate/troubleshooting.md#hook-runner
       - alert: NoHookRunner
         expr: absent(colonnade_hook_runner_leads == 1)
         for: 5m
@@ -72,33 +57,6 @@ groups:
         annotations:
           summary: "No hook-runner runs hooks and generations."
           runbook: docs/operate/troubleshooting.md#hook-runner
-      - alert: GenerationFails
-        expr: >-
-          increase(colonnade_generations_total{status="failed"}[15m]) > 0
-          or (colonnade_generations_total{status="failed"} > 0
-          unless colonnade_generations_total{status="failed"} offset 15m)
-        labels: { severity: warning }
-        annotations:
-          summary: "A generation failed."
-          runbook: docs/optional/generations.md#failures
-      - alert: CertificateExpires
-        expr: colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400
-        labels: { severity: warning }
-        annotations:
-          summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
-          runbook: docs/optional/tls-rotation.md
-      - alert: TokenExpires
-        expr: max by (token) (colonnade_api_token_expiry_seconds)
-        labels: { severity: warning }
-        annotations:
-          summary: "The token {{ $labels.token }} expires within 14 days."
-          runbook: docs/security/access.md#create-and-revoke-a-token
-      - alert: TlsRotationNeedsYou
-        expr: colonnade_tls_condition{type="Degraded"} == 1
-        labels: { severity: critical }
-        annotations:
-          summary: "The rotation of {{ $labels.ingresstls }} waits for a person."
-          runbook: docs/operate/troubleshooting.md#tls-rotation
       - alert: TlsRotationStuck
         expr: colonnade_tls_condition{type="Ready"} == 0
         for: 1h

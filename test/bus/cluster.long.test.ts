@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
+import { judgeCopies } from '@colonnade/bus/judge-streams';
 import {
   AUDIT_STREAM,
   auditSubject,
@@ -13,7 +14,6 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
-import { judgeCopies } from '../../services/pillar-api/src/health/judge-streams.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { startRealBus } from '../support/real-bus.ts';
 import { skipWithout } from '../support/servers.ts';

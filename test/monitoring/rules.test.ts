@@ -56,7 +56,7 @@ test('each health check has an alert and a row in the manual', () => {
   const rules = read('infra/monitoring/alerts.yaml');
   assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
   for (const [check, { alert }] of Object.entries(HEALTH_CHECKS))
-    assert.ok(read('docs/operate/monitoring.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
+    assert.ok(read('docs/reference/health.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
 });
 
 const skip =

@@ -1,99 +1,320 @@
 import type { HealthProblem } from './http/overview.ts';
 
-type HealthCheck = {
+/** What the checks read, by the name that messages use for it. */
+export const EVIDENCE = {
+  nats: 'NATS',
+  vitals: "the services' own reports",
+  streams: "NATS's streams",
+  store: 'the store',
+  exchange: 'the exchange',
+  'hook-runner': 'hook-runner',
+  'tls-rotator': 'tls-rotator',
+} as const;
+export type Evidence = keyof typeof EVIDENCE;
+
+export type HealthCheck = {
   kind: HealthProblem['kind'];
-  /** The check's alert in infra/monitoring/alerts.yaml. `npm run generate` adds any rules that the file lacks. */
+  /** While any of this is missing, `health` says that the check's result is unknown. */
+  needs: readonly Evidence[];
+  /** The thresholds. A name's ending gives its unit: `Ms`, `Bytes`, `Share` (from 0 to 1), or else a count. */
+  limits?: Readonly<Record<string, number>>;
+  /**
+   * Completes "reports a problem when" in docs/reference/health.md. It is Markdown, in which `{name}` stands for one of
+   * the limits.
+   */
+  when: string;
+  /** The check's alert, which `npm run generate` writes to infra/monitoring/alerts.yaml. */
   alert: string;
   /** The alert's summary. `@` is a placeholder for the affected object. */
   summary: string;
+  /** For an alert that reads a service's own metric instead of `health_problem`. `label` names the affected object. */
+  rule?: { expr: string; label?: string; severity: 'warning' | 'critical'; runbook: string };
 };
+
+const DAY_MS = 86_400_000;
+
+/** A labeled counter does not exist until its first event, which `increase()` alone would miss. */
+const increased = (counter: string) =>
+  `increase(${counter}[15m]) > 0 or (${counter} > 0 unless ${counter} offset 15m)`;
 
 /**
  * The conditions that can bring an installation down. This list defines the lines of `colonnade health`, the `check`
- * label of its metrics, and the alert rules.
+ * label of its metrics, the alert rules and the manual's table.
  */
 export const HEALTH_CHECKS = {
-  service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ is not responding.' },
-  host: { kind: 'service', alert: 'HostLacksServices', summary: 'Services on host @ are not responding.' },
-  leaders: { kind: 'service', alert: 'SeveralLeaders', summary: 'More than one @ is acting as leader.' },
+  service: {
+    kind: 'service',
+    needs: ['nats'],
+    when: "a service, NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; a merger can't use [Salt.Box's Redis](../optional/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+    alert: 'PartDoesNotAnswer',
+    summary: '@ is not responding.',
+  },
+  unknown: {
+    kind: 'service',
+    needs: [],
+    when: 'a check lacks the evidence that it needs, and no other problem explains why',
+    alert: 'EvidenceIsMissing',
+    summary: 'Some health checks cannot read @.',
+  },
+  host: {
+    kind: 'service',
+    needs: ['vitals', 'streams'],
+    when: "a host or one of its services isn't responding. `health` lists what has stopped, and marks it urgent if no other host does that work. This check covers only hosts managed by `colonnade deploy`. In Kubernetes, `doctor` tries each pod of a StatefulSet, and `ServiceDown` fires for a pod that Prometheus can't reach",
+    alert: 'HostLacksServices',
+    summary: 'Services on host @ are not responding.',
+  },
+  leaders: {
+    kind: 'service',
+    needs: ['vitals'],
+    when: 'more than one hook-runner is acting as leader, so minions can miss refreshes or get outdated pillars',
+    alert: 'SeveralLeaders',
+    summary: 'More than one @ is acting as leader.',
+  },
   silent_master: {
     kind: 'service',
+    needs: ['vitals', 'store'],
+    when: "a master with minions hasn't received a pillar for `MASTER_SILENCE_S` (a day by default), because it has stopped asking or is being refused. The timer resets when a merger starts, so daily restarts hide this problem",
     alert: 'MasterIsSilent',
     summary: 'Master @ has stopped requesting pillars.',
   },
   bridge_key: {
     kind: 'service',
+    needs: ['vitals'],
+    when: "a master uses an [old bridge key](../salt/sealed-bridge.md#rotate-the-key). This is urgent if a merger doesn't have the key, because the master then gets no pillars",
     alert: 'BridgeKeyIsOutdated',
     summary: 'Master @ uses an old or unknown bridge key.',
   },
-  issuer: { kind: 'service', alert: 'IssuerIsUnusable', summary: 'Sign-in through @ fails.' },
-  disk: { kind: 'service', alert: 'DiskFills', summary: 'The disk used by @ is nearly full.' },
-  backup: { kind: 'service', alert: 'BackupIsOld', summary: 'The last backup of the @ is over a week old.' },
+  issuer: {
+    kind: 'service',
+    needs: ['vitals'],
+    when: "pillar-api or crypto-kms can't read the configuration or keys of a [sign-in issuer](../security/sign-in.md#reach-the-issuer), or the issuer reports a different address than the one in `sign_in`",
+    alert: 'IssuerIsUnusable',
+    summary: 'Sign-in through @ fails.',
+  },
+  disk: {
+    kind: 'service',
+    needs: ['vitals', 'store'],
+    limits: { usedShare: 0.7, freeBytes: 2 * 1024 ** 3 },
+    when: "the disk used by the SQLite store, MongoDB's primary, the audit log, crypto-kms or hook-runner is {usedShare} full and has less than {freeBytes} free",
+    alert: 'DiskFills',
+    summary: 'The disk used by @ is nearly full.',
+  },
+  backup: {
+    kind: 'service',
+    needs: ['streams'],
+    limits: { ageMs: 8 * DAY_MS },
+    when: 'the last `backup create` was at least {ageMs} ago. This check applies only if you installed with `colonnade deploy`',
+    alert: 'BackupIsOld',
+    summary: 'The last backup of the @ is over a week old.',
+  },
   root_key: {
     kind: 'service',
+    needs: ['vitals'],
+    when: "crypto-kms's [regular check of the root key's protector](../security/root-key.md#regular-checks) failed, or its OpenBao token is about to expire. Fix this before you restart crypto-kms",
     alert: 'RootKeyIsAtRisk',
     summary: 'crypto-kms on @ may not get its root key at the next start.',
   },
-  provisioned: { kind: 'stream', alert: 'StreamIsMissing', summary: '@ is missing from NATS.' },
-  storing: { kind: 'stream', alert: 'NatsStoresNothing', summary: 'NATS cannot store messages in @.' },
-  stream: { kind: 'stream', alert: 'StreamFills', summary: 'The stream @ is filling up.' },
-  copies: { kind: 'stream', alert: 'CopiesAreLost', summary: 'Stream replicas are missing from the @.' },
-  reader: { kind: 'stream', alert: 'ReaderIsBehind', summary: 'The reader @ has stopped, or is far behind.' },
-  outbox: { kind: 'stream', alert: 'EventsWait', summary: 'Events are stuck in the @.' },
-  inbox: { kind: 'stream', alert: 'InboxFills', summary: 'The inbox of @ is nearly full.' },
-  dead_letters: { kind: 'stream', alert: 'SubscriberHasDeadLetters', summary: '@ has dead letters.' },
-  webhook: { kind: 'stream', alert: 'WebhookFails', summary: 'The webhook of @ is not receiving events.' },
-  hook: { kind: 'hook', alert: 'HookFails', summary: 'A hook of @ failed.' },
+  provisioned: {
+    kind: 'stream',
+    needs: ['streams'],
+    when: 'a NATS stream or reader is missing',
+    alert: 'StreamIsMissing',
+    summary: '@ is missing from NATS.',
+  },
+  storing: {
+    kind: 'stream',
+    needs: ['vitals', 'streams'],
+    when: "a stream isn't acknowledging messages. After its disk fills up, nats-server stays in this state until you restart it",
+    alert: 'NatsStoresNothing',
+    summary: 'NATS cannot store messages in @.',
+  },
+  stream: {
+    kind: 'stream',
+    needs: ['streams'],
+    limits: { usedShare: 0.7, auditShare: 0.1 },
+    when: 'a stream that refuses messages when full has reached {usedShare}. For `AUDIT`, which is normally almost empty, the threshold is {auditShare}, and `health` estimates when it will be full. For `EVENTS_EXTERNAL`, only unhandled events count. The problem becomes urgent near 80%, because that is the most that one service can use',
+    alert: 'StreamFills',
+    summary: 'The stream @ is filling up.',
+  },
+  copies: {
+    kind: 'stream',
+    needs: ['streams'],
+    when: 'a NATS or exchange server is missing its copies of streams',
+    alert: 'CopiesAreLost',
+    summary: 'Stream replicas are missing from the @.',
+  },
+  reader: {
+    kind: 'stream',
+    needs: ['streams'],
+    limits: { backlog: 10_000 },
+    when: 'a reader has a backlog and nothing is consuming it, or the backlog has reached {backlog} messages',
+    alert: 'ReaderIsBehind',
+    summary: 'The reader @ has stopped, or is far behind.',
+  },
+  outbox: {
+    kind: 'stream',
+    needs: ['store'],
+    when: 'an event has been waiting for NATS longer than `OUTBOX_MAX_AGE_MS`',
+    alert: 'EventsWait',
+    summary: 'NATS is not accepting events. Changes still work, but hooks and generations are delayed.',
+    rule: {
+      expr: 'max(colonnade_api_outbox_oldest_age_seconds) > 60',
+      severity: 'warning',
+      runbook: 'docs/operate/troubleshooting.md#nats',
+    },
+  },
+  inbox: {
+    kind: 'stream',
+    needs: ['store', 'exchange'],
+    limits: { usedShare: 0.7 },
+    when: "a subscriber's inbox is {usedShare} full",
+    alert: 'InboxFills',
+    summary: 'The inbox of @ is nearly full.',
+  },
+  dead_letters: {
+    kind: 'stream',
+    needs: ['store', 'exchange'],
+    when: 'a subscriber has dead letters',
+    alert: 'SubscriberHasDeadLetters',
+    summary: '@ has dead letters.',
+  },
+  webhook: {
+    kind: 'stream',
+    needs: ['store', 'exchange'],
+    limits: { failingMs: 300_000 },
+    when: "a subscriber's webhook isn't in `WEBHOOK_ORIGINS`, has been failing for {failingMs}, or is paused for {failingMs} or more",
+    alert: 'WebhookFails',
+    summary: 'The webhook of @ is not receiving events.',
+  },
+  hook: {
+    kind: 'hook',
+    needs: ['hook-runner'],
+    limits: { pastMs: DAY_MS },
+    when: "a hook failed within the last {pastMs} and hasn't succeeded since",
+    alert: 'HookFails',
+    summary: 'A hook of @ failed.',
+    rule: {
+      expr: increased('colonnade_hooks_total{status=~"error|killed|unknown"}'),
+      label: 'event',
+      severity: 'warning',
+      runbook: 'docs/operate/troubleshooting.md#hook-runner',
+    },
+  },
   failed_events: {
     kind: 'hook',
+    needs: ['hook-runner'],
+    when: "the hooks for a service's event failed, and no retry has succeeded. An abandoned event is reported for `HOOKS_HISTORY_DAYS`",
     alert: 'EventHooksFail',
     summary: 'Hooks failed for some events (status: @).',
   },
-  generation: { kind: 'generation', alert: 'GenerationFails', summary: 'The @ generation failed.' },
+  generation: {
+    kind: 'generation',
+    needs: ['hook-runner'],
+    when: 'the last generation failed',
+    alert: 'GenerationFails',
+    summary: 'A generation failed.',
+    rule: {
+      expr: increased('colonnade_generations_total{status="failed"}'),
+      severity: 'warning',
+      runbook: 'docs/optional/generations.md#failures',
+    },
+  },
   references: {
     kind: 'service',
+    needs: ['store'],
+    when: 'a [reference is broken](../pillars/effects.md#find-broken-references) for a minion, or would be for a new one',
     alert: 'ReferencesAreBroken',
     summary: 'Some @ get no pillar because of broken references.',
   },
   merges: {
     kind: 'service',
+    needs: ['vitals'],
+    when: "a minion's [merge failed](../pillars/effects.md#find-merges-that-fail) because of its data",
     alert: 'MergesFailOnData',
     summary: 'Some @ get no pillar because their merges fail.',
   },
   salt_box: {
     kind: 'service',
+    needs: ['vitals'],
+    when: "[Salt.Box's channel](../optional/salt-box.md#answer-a-saltbox-master) has more subscribers than there are mergers, so minions can get Salt.Box's old pillars",
     alert: 'SaltBoxStillAnswers',
     summary: 'Something other than pillar-merger is listening on @.',
   },
   emergency: {
     kind: 'service',
+    needs: ['store'],
+    when: 'someone made an [emergency write](../pillars/protection.md#in-an-emergency) that no other approver has acknowledged',
     alert: 'EmergencyIsUnacknowledged',
     summary: 'Emergency write @ has not been acknowledged.',
   },
   approvers: {
     kind: 'service',
+    needs: ['store'],
+    when: 'a protection has too few [usable approvers](../pillars/protection.md#who-is-a-second-person)',
     alert: 'ProtectionLacksApprovers',
     summary: 'Protection @ has too few usable approvers.',
   },
   generated: {
     kind: 'service',
+    needs: ['store'],
+    when: "a [generated value](../pillars/generated.md#overdue-values) is due but can't be generated. This is urgent if a minion has no value, or its certificate has expired",
     alert: 'GeneratedValueIsOverdue',
     summary: 'A generated value of @ is overdue.',
   },
   own_certificate: {
     kind: 'certificate',
+    needs: ['vitals'],
+    limits: { leftMs: 14 * DAY_MS },
+    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, expires within {leftMs}',
     alert: 'OwnCertificateExpires',
     summary: 'The certificate @ expires within 14 days.',
   },
-  ingress_certificate: { kind: 'certificate', alert: 'CertificateExpires', summary: '@ expires soon.' },
+  ingress_certificate: {
+    kind: 'certificate',
+    needs: ['tls-rotator'],
+    limits: { leftMs: 14 * DAY_MS },
+    when: 'the source certificate that tls-rotator last accepted expires within {leftMs}. The Prometheus alert fires earlier, at 21 days',
+    alert: 'CertificateExpires',
+    summary: 'The certificate of @ expires within 21 days.',
+    rule: {
+      expr: 'colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400',
+      label: 'ingresstls',
+      severity: 'warning',
+      runbook: 'docs/optional/tls-rotation.md',
+    },
+  },
   rotation: {
     kind: 'certificate',
+    needs: ['tls-rotator'],
+    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status). If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead',
     alert: 'TlsRotationNeedsYou',
-    summary: 'The rotation of @ needs manual intervention.',
+    summary: 'The rotation of @ waits for a person.',
+    rule: {
+      expr: 'colonnade_tls_condition{type="Degraded"} == 1',
+      label: 'ingresstls',
+      severity: 'critical',
+      runbook: 'docs/operate/troubleshooting.md#tls-rotation',
+    },
   },
-  token: { kind: 'token', alert: 'TokenExpires', summary: 'The token @ expires within 14 days.' },
+  token: {
+    kind: 'token',
+    needs: ['store'],
+    limits: { leftMs: 14 * DAY_MS },
+    when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored',
+    alert: 'TokenExpires',
+    summary: 'The token @ expires within 14 days.',
+    rule: {
+      expr: 'max by (token) (colonnade_api_token_expiry_seconds)',
+      label: 'token',
+      severity: 'warning',
+      runbook: 'docs/security/access.md#create-and-revoke-a-token',
+    },
+  },
   master_token: {
     kind: 'token',
+    needs: ['vitals', 'store'],
+    limits: { leftMs: 14 * DAY_MS },
+    when: 'a token that a Salt master used in the last day expires within {leftMs}',
     alert: 'MasterTokenExpires',
     summary: 'The token @ expires within 14 days.',
   },

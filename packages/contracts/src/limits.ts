@@ -110,16 +110,6 @@ export const LIMITS = {
   auditSilenceMs: 2000,
   /** Characters in each string of an audit log search result. */
   auditSearchChars: 256,
-  /** How long before a certificate or token expires `colonnade health` starts to warn. */
-  healthWarningMs: 14 * 86_400_000,
-  /** Messages waiting for one reader before `colonnade health` warns. */
-  healthBacklog: 10_000,
-  /** Free disk space below which `doctor` fails, and `colonnade health` warns if the disk is also 70% full. */
-  freeDiskBytes: 2 * 1024 ** 3,
-  /** Backup age at which `colonnade health` warns and `doctor` fails. This lets a weekly job run a day late. */
-  backupAgeMs: 8 * 86_400_000,
-  /** How long a webhook can be failing or paused before `colonnade health` warns. */
-  healthWebhookMs: 300_000,
   /** Recent runs per event that `colonnade health` checks for a failed hook. */
   healthHookRuns: 50,
   /** Differences shown between two values. */

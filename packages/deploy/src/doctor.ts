@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { LIMITS, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { HEALTH_CHECKS, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { examineBridgeKeys } from './bridge-key-uses.ts';
@@ -215,7 +215,7 @@ async function examineBackups({ secrets }: Installation, listed: Promise<StreamI
   const judge = (check: string, file: string, command: string): Finding => {
     const last = secrets.find(file);
     const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
-    const ok = days * DAY_MS < LIMITS.backupAgeMs;
+    const ok = days * DAY_MS < HEALTH_CHECKS.backup.limits.ageMs;
     const seen = last ? `the last one is from ${last}, ${quantity(days, 'day')} old` : 'none yet';
     if (ok && last) return { check, ok, detail: seen };
     return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };

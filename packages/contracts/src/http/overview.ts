@@ -19,6 +19,10 @@ const zHealthProblem = z.strictObject({
   title: z.string(),
   /** Treated as secret because it can include a hook's output. */
   detail: secretField(z.string()),
+  /** The check that found the problem. Absent before 0.5.0. */
+  check: z.string().optional(),
+  /** The checks that lack their evidence because of this problem, so that their silence proves nothing. */
+  unknown: z.array(z.string()).optional(),
   /** For a hook: its event, and the subject of the failed run. */
   run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
 });

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { LIMITS } from '@colonnade/contracts';
+import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { type Installation, partsOn, stateDir } from '../installation.ts';
 import type { Finding } from '../look.ts';
 import { configDir } from '../parts.ts';
@@ -37,7 +37,7 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
   );
   const [kib, dir] = least.split(/\s+/u);
   const gib = Number(kib) / 2 ** 20;
-  if (gib * 2 ** 30 >= LIMITS.freeDiskBytes) return `${Math.floor(gib)} GiB free`;
+  if (gib * 2 ** 30 >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
   throw new Error(
     dir ? `only ${gib.toFixed(1)} GiB free for ${dir}` : 'nothing is installed: run "colonnade deploy apply"',
   );

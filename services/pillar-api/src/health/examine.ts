@@ -1,12 +1,22 @@
 import type { Bus } from '@colonnade/bus';
+import { findLostHosts, judgeServices } from '@colonnade/bus/judge-services';
+import {
+  judgeCopies,
+  judgeFill,
+  judgeProvisioned,
+  judgeReaders,
+  judgeStoring,
+} from '@colonnade/bus/judge-streams';
 import {
   type Call,
   ColonnadeError,
+  type Evidence,
   OPTIONAL_SERVICES,
   SERVICE_EVENTS_STREAM,
   SERVICES,
   tlsStatus,
   type Vitals,
+  withUnknowns,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
@@ -27,8 +37,6 @@ import { judgeRootKey } from './judge-root-key.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeSaltBoxListeners } from './judge-salt-box-listeners.ts';
-import { findLostHosts, judgeServices } from './judge-services.ts';
-import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
@@ -52,6 +60,13 @@ export type Examine = (call: Call) => Promise<Examination>;
 
 const SURVEY_KEPT_MS = 3000;
 const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
+/** The evidence that is missing while each source is unreachable. */
+const SOURCES = {
+  NATS: ['nats', 'vitals', 'streams', 'hook-runner', 'tls-rotator'],
+  'The store': ['store'],
+  'hook-runner': ['hook-runner'],
+  'tls-rotator': ['tls-rotator'],
+} as const satisfies Record<string, readonly Evidence[]>;
 
 export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
@@ -60,10 +75,12 @@ export function createExaminer(parts: Parts): Examine {
   const examineMasters = watchSilentMasters(store, 1000 * config.masterSilenceS);
   return async (call) => {
     const findings: Finding[] = [];
-    const ask = <T>(who: string, answer: Promise<T>) =>
+    const ask = <T>(who: keyof typeof SOURCES, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
-        findings.push(unanswering(who, `${who} is unreachable`, `${thrown.message}. ${TRY_AGAIN}`));
+        findings.push(
+          unanswering(who, `${who} is unreachable`, `${thrown.message}. ${TRY_AGAIN}`, SOURCES[who]),
+        );
         return undefined;
       });
     const survey = await ask('NATS', askBus());
@@ -93,8 +110,13 @@ export function createExaminer(parts: Parts): Examine {
     const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
     findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));
     findings.push(...judgeGenerated(parts.generator.lastPass()));
-    parts.events.examined(findings);
-    return { findings, survey };
+    const missing: Evidence[] = [];
+    // This process answers too, so no vitals at all means that NATS did not pass the request on.
+    if (!survey?.vitals.length) missing.push('vitals');
+    if (!runs('hook-runner')) missing.push('hook-runner');
+    const all = withUnknowns(findings, missing);
+    parts.events.examined(all);
+    return { findings: all, survey };
   };
 }
 
@@ -128,7 +150,14 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   ];
   if (storageFault !== undefined) {
     const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
-    return [...ofProcesses, unanswering('NATS', 'A NATS stream is not responding', detail)];
+    return [
+      ...ofProcesses,
+      unanswering('NATS', 'A NATS stream is not responding', detail, [
+        'streams',
+        'hook-runner',
+        'tls-rotator',
+      ]),
+    ];
   }
   const lostHosts = findLostHosts(vitals, notes.placement, pinged);
   const hooks = consumers

@@ -2,6 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   clipText,
+  HEALTH_CHECKS,
   hooksGenerations,
   hooksHistory,
   hooksList,
@@ -17,7 +18,6 @@ import type { Finding } from './finding.ts';
 
 type Run = z.output<typeof zHookRunView>;
 
-const DAY_MS = 86_400_000;
 const DETAIL_CHARS = 400;
 
 /**
@@ -68,7 +68,7 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
   const failed = runs.find(
     (run, index) =>
       run.status === 'error' &&
-      Date.parse(run.begun_at) > Date.now() - DAY_MS &&
+      Date.parse(run.begun_at) > Date.now() - HEALTH_CHECKS.hook.limits.pastMs &&
       !runs.slice(0, index).some((later) => clears(later, run)),
   );
   if (failed === undefined) return [];

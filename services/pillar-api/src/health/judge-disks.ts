@@ -1,5 +1,5 @@
-import { LIMITS, type Vitals } from '@colonnade/contracts';
-import { FILLING, type Finding } from './finding.ts';
+import { HEALTH_CHECKS, type Vitals } from '@colonnade/contracts';
+import type { Finding } from './finding.ts';
 
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;
@@ -21,7 +21,8 @@ export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
  */
 export function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
-  if (used < FILLING || freeBytes >= LIMITS.freeDiskBytes) return { check: 'disk', about, used };
+  if (used < HEALTH_CHECKS.disk.limits.usedShare || freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes)
+    return { check: 'disk', about, used };
   const problem = {
     urgency: freeBytes < FULL_BYTES ? 'now' : 'soon',
     title: `The disk of ${about} has ${Math.floor(freeBytes / MIB)} MiB free`,

@@ -1,5 +1,5 @@
 import type { LastBackup } from '@colonnade/bus';
-import { HEALTH_CHECKS, LIMITS, plural, quantity, type Vitals } from '@colonnade/contracts';
+import { HEALTH_CHECKS, plural, quantity, type Vitals } from '@colonnade/contracts';
 import type { Finding } from './finding.ts';
 
 const DAY_MS = 86_400_000;
@@ -22,7 +22,7 @@ export function judgeEnd(
   detail = ENDS[check],
 ): Finding {
   const leftMs = endsAtMs - Date.now();
-  if (leftMs > LIMITS.healthWarningMs) return { check, about, endsAtMs };
+  if (leftMs > HEALTH_CHECKS[check].limits.leftMs) return { check, about, endsAtMs };
   const days = Math.ceil(leftMs / DAY_MS);
   const when = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
   const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${when}`;
@@ -40,7 +40,7 @@ export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>
 /** Reports a backup that is too old, unless the installation does not expect backups. */
 export function judgeBackup(last: LastBackup | undefined): Finding[] {
   if (last === undefined) return [];
-  const endsAtMs = last.sinceMs + LIMITS.backupAgeMs;
+  const endsAtMs = last.sinceMs + HEALTH_CHECKS.backup.limits.ageMs;
   const age = quantity(Math.floor((Date.now() - last.sinceMs) / DAY_MS), 'day');
   const title = last.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
   const problem = { urgency: 'soon', title, detail: 'Run "colonnade backup create".' } as const;

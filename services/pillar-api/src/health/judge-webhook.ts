@@ -1,4 +1,4 @@
-import { LIMITS } from '@colonnade/contracts';
+import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { viewTime } from '../estate/view-fields.ts';
 import { isAllowedOrigin } from '../subscriptions/webhook.ts';
 import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
@@ -27,11 +27,11 @@ export function judgeWebhook(
     return found('is not allowed', `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${get} shows its URL.`);
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
-  if (isPaused(state) && pausedUntilMs - failingSinceMs >= LIMITS.healthWebhookMs)
+  if (isPaused(state) && pausedUntilMs - failingSinceMs >= HEALTH_CHECKS.webhook.limits.failingMs)
     return found(
       `is paused until ${viewTime(pausedUntilMs)}`,
       `Run ${get} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
-  if (events === 0 || failedMs - failingSinceMs < LIMITS.healthWebhookMs) return [];
+  if (events === 0 || failedMs - failingSinceMs < HEALTH_CHECKS.webhook.limits.failingMs) return [];
   return found(`has failed since ${viewTime(failingSinceMs)}`, `Run ${get} to see why.`);
 }

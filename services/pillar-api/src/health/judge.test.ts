@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConsumerLag, type Exchange, findUnstored, type StreamEnds } from '@colonnade/bus';
+import { judgeCopies, judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { readInboxReaders } from '../subscriptions/readers.ts';
 import type { Finding } from './finding.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeDisks } from './judge-disks.ts';
-import { judgeCopies, judgeFill, judgeReaders } from './judge-streams.ts';
 import { judgeWebhook } from './judge-webhook.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 

@@ -1,4 +1,4 @@
-import { HEALTH_CHECKS, type HealthReport, LIMITS } from '@colonnade/contracts';
+import { HEALTH_CHECKS, type HealthReport, LIMITS, listProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
@@ -21,9 +21,7 @@ export function reportHealth(
   });
   return {
     at: viewTime(Date.now()),
-    problems: visible
-      .flatMap(({ check, problem }) => (problem ? { kind: HEALTH_CHECKS[check].kind, ...problem } : []))
-      .sort((a, b) => a.urgency.localeCompare(b.urgency)),
+    problems: listProblems(visible),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
       .map(({ service, host, hook_runner }) => ({

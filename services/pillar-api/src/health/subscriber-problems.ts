@@ -1,13 +1,13 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
-import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { judgeCopies } from '@colonnade/bus/judge-streams';
+import { HEALTH_CHECKS, LIMITS, SERVICE_EVENTS_STREAM, unknownState } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
 import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
 import { readProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
-import { describeFill, FILLING, type Finding, unanswering } from './finding.ts';
-import { judgeCopies } from './judge-streams.ts';
+import { describeFill, type Finding, unanswering } from './finding.ts';
 import { judgeWebhook } from './judge-webhook.ts';
 import type { Reached } from './unhandled.ts';
 
@@ -29,6 +29,7 @@ const SILENT_EXCHANGE = unanswering(
   'The exchange',
   'The exchange is unreachable',
   'Subscribers get no events. Start or restart its nats-server, or check the log of pillar-api.',
+  ['exchange'],
 );
 
 /** Inspects every inbox without changing any. */
@@ -56,7 +57,12 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
     }
   });
   const seen = await Promise.all(looks);
-  const copies = judgeCopies('exchange server', await exchange.listCopies().catch(() => []));
+  const copies = await exchange.listCopies().then(
+    (streams) => judgeCopies('exchange server', streams),
+    (thrown: Error) => [
+      unknownState("the exchange's streams", `${thrown.message}. Check the log of the exchange.`),
+    ],
+  );
   return {
     findings: [...seen.flatMap(({ findings }) => findings), ...copies],
     reached: seen.flatMap(({ reached }) => reached),
@@ -105,7 +111,12 @@ function judgeInbox(about: string, { events, dead, bytes }: Fill, inboxEvents: n
     title: `The inbox of ${about} is ${used === 1 ? 'full' : describeFill(used)}`,
     detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
   } as const;
-  return { check: 'inbox', about, used, problem: used >= FILLING ? problem : undefined };
+  return {
+    check: 'inbox',
+    about,
+    used,
+    problem: used >= HEALTH_CHECKS.inbox.limits.usedShare ? problem : undefined,
+  };
 }
 
 function judgeDeadLetters(about: string, { dead }: Fill): Finding[] {

@@ -1,4 +1,4 @@
-import { LIMITS } from '@colonnade/contracts';
+import { HEALTH_CHECKS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
 import type { Events } from '../telemetry.ts';
@@ -13,7 +13,7 @@ type Store = Pick<EstateStore, 'listTokens'>;
 export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }[]> {
   const tokens = (await store.listTokens()).filter((token) => !isRevocation(token));
   return tokens.flatMap(({ id, createdAtMs, expiresAtMs = 0 }) =>
-    expiresAtMs > Date.now() && expiresAtMs - createdAtMs > LIMITS.healthWarningMs
+    expiresAtMs > Date.now() && expiresAtMs - createdAtMs > HEALTH_CHECKS.token.limits.leftMs
       ? [{ id, atMs: expiresAtMs }]
       : [],
   );
@@ -25,5 +25,5 @@ export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: n
  */
 export async function measureTokenEnds(store: Store, events: Pick<Events, 'tokensEndSoon'>): Promise<void> {
   const ends = await readTokenEnds(store);
-  events.tokensEndSoon(ends.filter(({ atMs }) => atMs - Date.now() <= LIMITS.healthWarningMs));
+  events.tokensEndSoon(ends.filter(({ atMs }) => atMs - Date.now() <= HEALTH_CHECKS.token.limits.leftMs));
 }

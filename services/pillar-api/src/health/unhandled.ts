@@ -1,7 +1,7 @@
 import type { Bus, StreamFill } from '@colonnade/bus';
+import type { Unhandled } from '@colonnade/bus/judge-streams';
 import { slowestReader } from '../service-events/trim.ts';
 import { bytesOf } from '../service-events/usage.ts';
-import type { Unhandled } from './judge-streams.ts';
 
 /** A reader's position in the service event stream. */
 export type Reached = { reader: string; handledUntil(): number };

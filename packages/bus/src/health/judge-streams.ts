@@ -1,10 +1,12 @@
-import { type ConsumerLag, findUnstored, type Placement, type StreamFill } from '@colonnade/bus';
 import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
   adviseMoreSpace,
   CONSUMERS,
+  describeFill,
   EVENTS_STREAM,
+  type Finding,
+  HEALTH_CHECKS,
   KMS_STATE_STREAM,
   KMS_USED_STREAM,
   LIMITS,
@@ -17,12 +19,14 @@ import {
   TASK_STATES_STREAM,
   type Vitals,
 } from '@colonnade/contracts';
-import { describeFill, FILLING, type Finding } from './finding.ts';
+import type { Placement } from '../deploy-notes.ts';
+import type { ConsumerLag, StreamFill } from '../inspect.ts';
+import { findUnstored } from '../unanswered.ts';
 
 /** Above this fraction, the next message may not fit. */
 const FULL = 0.95;
-/** Warn about AUDIT early: it is normally almost empty, and replacing a lost host can take days. */
-const AUDIT_FILLING = 0.1;
+/** AUDIT has a lower threshold, because it is normally almost empty and replacing a lost host can take days. */
+const { usedShare: FILLING, auditShare: AUDIT_FILLING } = HEALTH_CHECKS.stream.limits;
 const HOUR_MS = 3_600_000;
 /** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
 const SHARE_OF_ONE = 0.79;
@@ -156,7 +160,7 @@ export function judgeReaders(
     const user =
       POSSIBLE_CONSUMERS.find((one) => one.stream === stream && one.durable === name)?.user ?? name;
     const isAway = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
-    if (!isAway && pending < LIMITS.healthBacklog) return [];
+    if (!isAway && pending < HEALTH_CHECKS.reader.limits.backlog) return [];
     const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
     const log = logs.get(name);
     const told = isAway

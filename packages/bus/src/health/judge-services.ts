@@ -1,6 +1,5 @@
-import type { Placement } from '@colonnade/bus';
-import { plural, type Vitals } from '@colonnade/contracts';
-import { type Finding, unanswering } from './finding.ts';
+import { type Evidence, type Finding, plural, unanswering, type Vitals } from '@colonnade/contracts';
+import type { Placement } from '../deploy-notes.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
@@ -37,7 +36,8 @@ export function judgeServices(
     ...silent.map((service) => {
       const start = service === 'crypto-kms' ? START_KMS : START;
       const detail = [STOPS[service], (service === 'hook-runner' && describeStandbys(running)) || start];
-      return unanswering(service, `${service} does not answer`, detail.filter(Boolean).join(' '));
+      const lacks: Evidence[] = service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
+      return unanswering(service, `${service} does not answer`, detail.filter(Boolean).join(' '), lacks);
     }),
     ...judgeLeaders(running),
   ];
