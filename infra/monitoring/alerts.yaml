@@ -139,179 +139,222 @@ groups:
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "{{ $labels.about }} is not responding."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
+      - alert: EvidenceIsMissing
+        expr: max by (about) (colonnade_health_problem{check="unknown"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Some health checks cannot read {{ $labels.about }}."
+          runbook: docs/reference/health.md
       - alert: HostLacksServices
         expr: max by (about) (colonnade_health_problem{check="host"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Services on host {{ $labels.about }} are not responding."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: SeveralLeaders
         expr: max by (about) (colonnade_health_problem{check="leaders"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "More than one {{ $labels.about }} is acting as leader."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: MasterIsSilent
         expr: max by (about) (colonnade_health_problem{check="silent_master"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Master {{ $labels.about }} has stopped requesting pillars."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: BridgeKeyIsOutdated
         expr: max by (about) (colonnade_health_problem{check="bridge_key"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Master {{ $labels.about }} uses an old or unknown bridge key."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: IssuerIsUnusable
         expr: max by (about) (colonnade_health_problem{check="issuer"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Sign-in through {{ $labels.about }} fails."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: DiskFills
         expr: max by (about) (colonnade_health_problem{check="disk"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The disk used by {{ $labels.about }} is nearly full."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: BackupIsOld
         expr: max by (about) (colonnade_health_problem{check="backup"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The last backup of the {{ $labels.about }} is over a week old."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: RootKeyIsAtRisk
         expr: max by (about) (colonnade_health_problem{check="root_key"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "crypto-kms on {{ $labels.about }} may not get its root key at the next start."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: StreamIsMissing
         expr: max by (about) (colonnade_health_problem{check="provisioned"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "{{ $labels.about }} is missing from NATS."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: NatsStoresNothing
         expr: max by (about) (colonnade_health_problem{check="storing"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "NATS cannot store messages in {{ $labels.about }}."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: StreamFills
         expr: max by (about) (colonnade_health_problem{check="stream"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The stream {{ $labels.about }} is filling up."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: CopiesAreLost
         expr: max by (about) (colonnade_health_problem{check="copies"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Stream replicas are missing from the {{ $labels.about }}."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: ReaderIsBehind
         expr: max by (about) (colonnade_health_problem{check="reader"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The reader {{ $labels.about }} has stopped, or is far behind."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
+      - alert: EventsWait
+        expr: max(colonnade_api_outbox_oldest_age_seconds) > 60
+        labels: { severity: warning }
+        annotations:
+          summary: "NATS is not accepting events. Changes still work, but hooks and generations are delayed."
+          runbook: docs/operate/troubleshooting.md#nats
       - alert: InboxFills
         expr: max by (about) (colonnade_health_problem{check="inbox"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The inbox of {{ $labels.about }} is nearly full."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: SubscriberHasDeadLetters
         expr: max by (about) (colonnade_health_problem{check="dead_letters"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "{{ $labels.about }} has dead letters."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: WebhookFails
         expr: max by (about) (colonnade_health_problem{check="webhook"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The webhook of {{ $labels.about }} is not receiving events."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
+      - alert: HookFails
+        expr: increase(colonnade_hooks_total{status=~"error|killed|unknown"}[15m]) > 0 or (colonnade_hooks_total{status=~"error|killed|unknown"} > 0 unless colonnade_hooks_total{status=~"error|killed|unknown"} offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "A hook of {{ $labels.event }} failed."
+          runbook: docs/operate/troubleshooting.md#hook-runner
       - alert: EventHooksFail
         expr: max by (about) (colonnade_health_problem{check="failed_events"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Hooks failed for some events (status: {{ $labels.about }})."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
+      - alert: GenerationFails
+        expr: increase(colonnade_generations_total{status="failed"}[15m]) > 0 or (colonnade_generations_total{status="failed"} > 0 unless colonnade_generations_total{status="failed"} offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "A generation failed."
+          runbook: docs/optional/generations.md#failures
       - alert: ReferencesAreBroken
         expr: max by (about) (colonnade_health_problem{check="references"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Some {{ $labels.about }} get no pillar because of broken references."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: MergesFailOnData
         expr: max by (about) (colonnade_health_problem{check="merges"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Some {{ $labels.about }} get no pillar because their merges fail."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: SaltBoxStillAnswers
         expr: max by (about) (colonnade_health_problem{check="salt_box"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Something other than pillar-merger is listening on {{ $labels.about }}."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: EmergencyIsUnacknowledged
         expr: max by (about) (colonnade_health_problem{check="emergency"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Emergency write {{ $labels.about }} has not been acknowledged."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: ProtectionLacksApprovers
         expr: max by (about) (colonnade_health_problem{check="approvers"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Protection {{ $labels.about }} has too few usable approvers."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: GeneratedValueIsOverdue
         expr: max by (about) (colonnade_health_problem{check="generated"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "A generated value of {{ $labels.about }} is overdue."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
       - alert: OwnCertificateExpires
         expr: max by (about) (colonnade_health_problem{check="own_certificate"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The certificate {{ $labels.about }} expires within 14 days."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
+      - alert: CertificateExpires
+        expr: colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
+          runbook: docs/optional/tls-rotation.md
+      - alert: TlsRotationNeedsYou
+        expr: colonnade_tls_condition{type="Degraded"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The rotation of {{ $labels.ingresstls }} waits for a person."
+          runbook: docs/operate/troubleshooting.md#tls-rotation
+      - alert: TokenExpires
+        expr: max by (token) (colonnade_api_token_expiry_seconds)
+        labels: { severity: warning }
+        annotations:
+          summary: "The token {{ $labels.token }} expires within 14 days."
+          runbook: docs/security/access.md#create-and-revoke-a-token
       - alert: MasterTokenExpires
         expr: max by (about) (colonnade_health_problem{check="master_token"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The token {{ $labels.about }} expires within 14 days."
-          runbook: docs/operate/monitoring.md#what-health-checks
+          runbook: docs/reference/health.md
