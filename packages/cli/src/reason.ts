@@ -8,7 +8,7 @@ const WRITING = new Set([
   ...['pillar edit', 'pillar replace', 'pillar restore', 'pillar rotate', 'pillar undo'],
   ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
   ...['adopt', 'apply', 'hooks run', 'task create', 'template defaults', 'template set'],
-  ...['repository set', 'repository trust', 'repository untrust', 'proposal approve'],
+  ...['repository set', 'repository trust', 'repository untrust', 'proposal approve', 'protection trust'],
 ]);
 
 /** Adds `--reason` to a command that writes. The session sends the reason with each request. */

@@ -13,7 +13,7 @@ const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
   ),
   ...['apply', 'import', 'master set', 'minion add', 'minion remove', 'scope restore'],
   ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
-  ...['repository set', 'repository trust', 'repository untrust'],
+  ...['repository set', 'repository trust', 'repository untrust', 'protection trust'],
 ]);
 
 /**

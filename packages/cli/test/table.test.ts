@@ -49,6 +49,8 @@ describe('the command table', () => {
     run.add('render');
     // These commands need several users, so test/review covers them.
     run.add('proposal get').add('proposal approve');
+    // This command fixes a held inventory, so test/salt covers it.
+    run.add('protection trust');
     // test/examples runs each command that sends only one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());

@@ -14,7 +14,7 @@ export const ERROR_REASONS = {
   missing_field: {},
   /** The record cannot be deleted yet. `obstacle` says why, such as `pillars`, `members` or `children`. */
   in_use: { kind: z.string(), obstacle: z.string(), summary },
-  /** The change needs approval under the listed protections. Propose it instead. */
+  /** The change needs approval under the listed protections. Propose it instead, or have them trust the caller. */
   held: { protections: z.array(z.string()) },
   /** Concurrent writes kept changing the records involved. Nothing was written, so it is safe to retry. */
   raced: {},

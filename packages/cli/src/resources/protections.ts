@@ -1,12 +1,21 @@
 import type { Answer } from '@colonnade/api-client';
-import { apiCommand } from '../api-command.ts';
+import { apiCommand, conditionOn } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import type { Session } from '../session.ts';
 import { type Field, show, textOf } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 
 type Protection = Answer<'GET /protections/:id'>;
 
 const args = { name: { help: 'protection' } } as const;
+const TOKEN_OPTION = {
+  token: {
+    value: 'ID',
+    repeat: true,
+    help: 'accept this API token although it is newer than the protection; repeatable',
+  },
+} as const;
 
 export const PROTECTIONS = [
   apiCommand('protection set', {
@@ -31,11 +40,7 @@ export const PROTECTIONS = [
         repeat: true,
         help: 'a user who may use --emergency, besides admins; repeatable',
       },
-      token: {
-        value: 'ID',
-        repeat: true,
-        help: 'accept this API token although it is newer than the protection; repeatable',
-      },
+      ...TOKEN_OPTION,
     },
     examples: [
       [
@@ -59,9 +64,33 @@ export const PROTECTIONS = [
         tokens: [...token],
       };
     },
-    async shows(session, protection) {
-      await show(session, protection, protectionFields);
-      for (const note of protection.notes) session.out.note(note);
+    shows: showSaved,
+  }),
+  defineCommand({
+    path: 'protection trust',
+    summary: 'trust one more user, and keep the protection’s other settings',
+    args: {
+      ...args,
+      user: { help: 'USER:KIND, where KIND is tasks, inventories or deletions (of minions)' },
+    },
+    options: TOKEN_OPTION,
+    examples: [
+      [
+        "protection trust prod east-inventories:inventories --propose --reason 'Accept its inventories'",
+        'propose that a master’s inventories need no approval',
+      ],
+    ],
+    async run(session, { args: { name: id, user }, options: { token } }) {
+      const api = session.api();
+      const before = await api.call('GET /protections/:id', { params: { id } });
+      const { collection, approvers, approvals, via, trusted, on_call, tokens } = before;
+      const added = { trusted: [...trusted, user], tokens: [...tokens, ...token] };
+      const saved = await api.call('PUT /protections/:id', {
+        params: { id },
+        body: { collection, approvers, approvals, via, on_call, ...added },
+        headers: conditionOn(before.etag),
+      });
+      await showSaved(session, saved);
     },
   }),
   apiCommand('protection delete', {
@@ -96,6 +125,11 @@ export const PROTECTIONS = [
     },
   }),
 ];
+
+async function showSaved(session: Session, protection: Answer<'PUT /protections/:id'>): Promise<void> {
+  await show(session, protection, protectionFields);
+  for (const note of protection.notes) session.out.note(note);
+}
 
 function coversText({ collection }: Protection): string {
   return collection === null ? 'all minions' : `collection ${collection}`;

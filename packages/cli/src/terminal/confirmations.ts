@@ -51,6 +51,7 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
     `${CLOSINGS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
   'protection delete': ({ name }) => `Deleted protection ${name}`,
   'protection set': ({ name }) => `Saved protection ${name}`,
+  'protection trust': ({ name }) => `Saved protection ${name}`,
   'repository create': ({ name }) => `Created repository ${name}`,
   'repository delete': ({ name }) => `Deleted repository ${name}`,
   'repository set': ({ name }) => `Saved repository ${name}`,

@@ -20,6 +20,7 @@ import { annotate, noteResult } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
 import { type DraftParts, draftProposal, propose } from './draft.ts';
+import { heldMessage } from './held-message.ts';
 import { creatorsUnder, isAmong, type Person } from './people.ts';
 import { putProposal, viewProposal } from './proposal.ts';
 
@@ -82,10 +83,7 @@ export function createGate(estate: DraftParts): Gate {
     if (!(outcome instanceof HeldError)) return outcome;
     if (repository !== undefined) return await wait(attempt, person, held);
     noteResult('held');
-    const how = asked.isReviewable
-      ? 'Propose it with --propose and --reason (?propose=true)'
-      : 'Only users trusted by the protection can do this; "colonnade protection list" shows them';
-    throw new ColonnadeError('conflict', `${outcome.message}. Nothing was written. ${how}`, {
+    throw new ColonnadeError('conflict', heldMessage(outcome, held, attempt, person), {
       field: 'protection',
       cause: outcome,
     });

@@ -1,6 +1,7 @@
 import { type Exposed, isWholeSecret, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { generatedNameOf, markersIn, sealedIn, writePath } from '@colonnade/value/outline';
+import { commandLine } from '../estate/command-line.ts';
 import { everyRow } from '../estate/estate.ts';
 
 export type Why = Exposed['why'][number];
@@ -62,7 +63,7 @@ export async function viewFindings(
     const words = isOwn(finding)
       ? rotateOwn(pillar, recipes?.get(name))
       : commandFor(secret.isGenerated, placeOf(pillar), secret.field);
-    const command = proposal ? `colonnade proposal close ${proposal}` : words.map(quote).join(' ');
+    const command = proposal ? `colonnade proposal close ${proposal}` : commandLine(words);
     return { pid, tgt_type, tgt_id, pillarenv, name, field: secret.field, why: [...why], command, proposal };
   });
 }
@@ -106,8 +107,4 @@ function placeOf({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string
   if (tgtType === 'root') return pillarenv === 'base' ? [name, '--base'] : [name, '--env', pillarenv];
   if (tgtType === 'collection') return [name, '--collection', tgtId];
   return env.kind === 'minion' ? [name, '--minion', env.minionId, '--master', env.master] : [pid];
-}
-
-function quote(word: string): string {
-  return /^[\w./:@-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,0 +1,38 @@
+import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
+import type { Attempt } from '../estate/change.ts';
+import { commandLine } from '../estate/command-line.ts';
+import { knownName, type Person } from './people.ts';
+
+/**
+ * Says what was held and how to proceed. Released clients match "held by the protection NAME." in it.
+ * @param protections at least those that the error names
+ */
+export function heldMessage(
+  error: HeldError,
+  protections: readonly ProtectionRecord[],
+  { actor, offer }: Attempt<unknown>,
+  caller: Person,
+): string {
+  const refusal = `${error.message}. Nothing was written`;
+  if (actor.request?.isReviewable)
+    return `${refusal}. Propose it with --propose and --reason (?propose=true)`;
+  const inventory = offer().content.mutations.find((one) => one.kind === 'inventory.put');
+  if (inventory === undefined)
+    return `${refusal}. Only users trusted by the protection can do this; "colonnade protection list" shows them`;
+  const { master, id } = inventory.record;
+  const commands = protections
+    .filter((one) => error.protections.includes(one.id))
+    .map((one) => trustCommand(one, caller));
+  const held = refusal.replace('this change', () => `the inventory of ${master}/${id}`);
+  return `${held}. To trust its sender, have an admin run: ${commands.join('; ')}`;
+}
+
+/** The command only adds to the protection, so it reveals no other settings and stays valid when they change. */
+function trustCommand(protection: ProtectionRecord, sender: Person): string {
+  const [{ id, sub }] = sender.tokens;
+  return commandLine([
+    ...['colonnade', 'protection', 'trust', protection.id, `${sub}:inventories`],
+    ...(knownName(protection, sender) === undefined ? ['--token', id] : []),
+    ...['--propose', '--reason', 'Accept its inventories'],
+  ]);
+}
