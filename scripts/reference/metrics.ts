@@ -1,4 +1,5 @@
 import { createAuditWatch } from '../../packages/audit/src/event/watch.ts';
+import { createFlows } from '../../packages/service-kit/src/flow.ts';
 import { createMetrics, type Logger, type Metrics } from '../../packages/service-kit/src/telemetry.ts';
 import { createTelemetry as auditSink } from '../../services/audit-sink/src/telemetry.ts';
 import { createTelemetry as cryptoKms } from '../../services/crypto-kms/src/telemetry.ts';
@@ -11,7 +12,7 @@ import { code, page, table } from './markdown.ts';
 type Register = (logger: Logger, metrics: Metrics) => unknown;
 
 const SOURCES: Readonly<Record<string, Register>> = {
-  'Every service': createAuditWatch,
+  'Every service': (logger, metrics) => [createFlows(metrics), createAuditWatch(logger, metrics)],
   'pillar-api': pillarApi,
   'pillar-merger': pillarMerger,
   'crypto-kms': cryptoKms,

@@ -120,8 +120,12 @@ test('copying a page again after a crash adds only its new events, in order', as
   await inbox.prepare('first');
   const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
   const events = ids.map((id) => ({ id, payload: id }));
+  await inbox.writePosition('a note is not an event');
+  assert.equal(await inbox.readOldestAtMs(), undefined);
   await inbox.put(events.slice(0, 30));
+  const oldestAtMs = await inbox.readOldestAtMs();
   await inbox.put(events);
+  assert.equal(await inbox.readOldestAtMs(), oldestAtMs ?? 'a time');
   assert.deepEqual(
     (await inbox.take(100, 0)).map(({ payload }) => Buffer.from(payload).toString()),
     ids,

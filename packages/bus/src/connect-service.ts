@@ -1,4 +1,5 @@
 import type { BusUser } from '@colonnade/contracts';
+import type { Flows } from '@colonnade/service-kit/flow';
 import { type Bus, connectBus } from './bus.ts';
 import type { BusLogger } from './logger.ts';
 
@@ -15,7 +16,12 @@ export type BusConfig = {
  * its supervisor restarts it.
  * @throws ColonnadeError `bus_unavailable`
  */
-export function connectService(user: BusUser, config: BusConfig, logger: BusLogger): Promise<Bus> {
+export function connectService(
+  user: BusUser,
+  config: BusConfig,
+  logger: BusLogger,
+  flows?: Flows,
+): Promise<Bus> {
   return connectBus({
     servers: config.natsUrl,
     user,
@@ -24,6 +30,7 @@ export function connectService(user: BusUser, config: BusConfig, logger: BusLogg
     caFile: config.natsCaFile,
     hostName: config.hostName,
     logger,
+    flows,
     // This throw is not caught: `runService` logs it and exits.
     onClosed: (error) => {
       throw error;

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { type BusUser, ColonnadeError, inboxPrefix } from '@colonnade/contracts';
+import type { Flows } from '@colonnade/service-kit/flow';
 import { connect, errors, type NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
@@ -21,6 +22,8 @@ export type BusOptions = {
   /** The connection timeout for each server. */
   limitMs?: number;
   logger: BusLogger;
+  /** The process's flows. The bus adds one for each consumer, and includes them all in the vitals. */
+  flows?: Flows | undefined;
   /** Called when the connection closes permanently, unless the bus was disposed of. */
   onClosed?: (error: ColonnadeError) => void;
 };

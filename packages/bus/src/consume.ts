@@ -1,5 +1,6 @@
 import { ColonnadeError, type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import type { Flow } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -66,11 +67,13 @@ export async function consume(
   consumer: ConsumerDefinition,
   options: ConsumeOptions,
   signal: AbortSignal,
+  flow: Flow | undefined,
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   let failures = 0;
   const alert = async (thrown: unknown) => {
     failures += 1;
+    flow?.failed(thrown, BACKOFF.maxMs);
     options.onFailure(toColonnadeError(thrown), failures);
     await pause(backoffMs(failures, BACKOFF), signal);
   };
@@ -91,7 +94,8 @@ export async function consume(
     confirmed = acknowledge(reader, consumer, options.confirm, done).catch((thrown: unknown) => thrown);
     const fault = error ?? unconfirmed;
     if (fault !== undefined) await alert(fault);
-    else if (batch.length > 0) failures = 0;
+    else if (done.length > 0) flow?.recovered();
+    if (fault === undefined && batch.length > 0) failures = 0;
   }
   await confirmed;
   await next;

@@ -55,6 +55,8 @@ export type StreamFill = {
   firstAtMs: number;
   /** The Unix time at which the last message was stored. */
   lastAtMs: number;
+  /** The current time on the clock that set those two. */
+  seenAtMs: number;
   /** `copies` is the number of servers that should hold the stream, and `behind` names the unreachable ones. */
   copies: number;
   behind: string[];
@@ -240,6 +242,7 @@ async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Pr
         lastSeq,
         firstAtMs: Math.max(0, Date.parse(info.state.first_ts)),
         lastAtMs: Math.max(0, Date.parse(info.state.last_ts)),
+        seenAtMs: info.ts === undefined ? Date.now() : Date.parse(info.ts),
       },
     ];
   });

@@ -164,8 +164,12 @@ export const LIMITS = {
   eventAttributesBytes: 8 * 1024,
   /** Events that one HTTP request publishes, fetches or acknowledges. */
   eventsPerRequest: 100,
-  /** Events sent over NATS that are still awaiting a response, per service and process. */
+  /** Events sent over NATS that are still awaiting a response, per service and process. Plain publishes may exceed it. */
   unansweredEvents: 512,
+  /** Plain NATS publishes that wait in one process. A service can use half of what the others leave free. */
+  plainPublishBytes: 128 * 1024 * 1024,
+  /** How long a plain NATS publish is retried during an outage. */
+  plainPublishMs: 60_000,
   /** Patterns per subscription. */
   patternsPerSubscription: 64,
   /** The inbox of one subscriber. Further events wait in their streams. */

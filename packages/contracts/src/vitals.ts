@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { zTimedBridgeKeyUse } from './bridge-key-use.ts';
 import { int } from './codec.ts';
+import { zFlowState } from './flows.ts';
 
 /** Every service process responds on this subject, as it does on `$SRV.PING`. */
 export const VITALS_SUBJECT = '$SRV.VITALS';
@@ -26,6 +27,8 @@ export const zVitals = z.object({
     .optional(),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
+  /** The flows that are failing, have items waiting or have dropped some. 0.4.0 and earlier send none. */
+  flows: z.array(zFlowState).optional(),
   /**
    * Sent only by hook-runner: the number of events with failed hooks that it is still retrying, and the number it gave
    * up on.

@@ -1,5 +1,6 @@
 import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { createFlows, type Flows } from './flow.ts';
 import { currentTraceId } from './spans.ts';
 
 export type Logger = PinoLogger;
@@ -71,7 +72,7 @@ function describeError(thrown: unknown): object {
 }
 
 /** The metrics of one service. Names get the prefix `colonnade_`; labels must stay low in cardinality. */
-export type Metrics = {
+export type Metrics = Flows & {
   counter<L extends string>(name: string, help: string, labels: readonly L[]): Counter<L>;
   gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
   /** Creates a histogram of durations in seconds. */
@@ -93,7 +94,7 @@ export function createMetrics(service: string): Metrics {
   collectDefaultMetrics({ register: registry });
   const registers = [registry];
   const named = (name: string) => `colonnade_${name}`;
-  return {
+  const kinds: Omit<Metrics, keyof Flows> = {
     counter: (name, help, labels) =>
       new Counter({ name: named(name), help, labelNames: [...labels], registers }),
     gauge: (name, help, labels) => new Gauge({ name: named(name), help, labelNames: [...labels], registers }),
@@ -102,4 +103,5 @@ export function createMetrics(service: string): Metrics {
     render: () => registry.metrics(),
     contentType: registry.contentType,
   };
+  return { ...kinds, ...createFlows(kinds) };
 }

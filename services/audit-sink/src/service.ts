@@ -43,7 +43,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const { logger } = deps;
   const metrics = createMetrics('audit-sink');
   await using started = new AsyncDisposableStack();
-  const bus = started.use(await connectService('audit-sink', config, logger));
+  const bus = started.use(await connectService('audit-sink', config, logger, metrics));
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   const known = createKnownStretches();
@@ -75,7 +75,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const backlog = createBacklogWatch(bus, { file, webhook }, limits, telemetry);
   const { anchorMs } = config;
   const jobs = started.use(
-    startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry })),
+    startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }), metrics),
   );
   const ingest = await ingestServer(config, bus, telemetry);
   if (ingest !== undefined) started.use(ingest);

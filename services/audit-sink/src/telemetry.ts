@@ -16,6 +16,8 @@ const CODES = ['unavailable', 'bus_unavailable', 'internal'] as const;
  * behind.
  */
 const DELAY_BUCKETS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 30, 120, 600, 3600, 86_400];
+/** The longest time between two failures of a backend: the webhook's longest back-off, and a request's timeout. */
+const RETRY_MS = 400_000;
 const SIZE_BUCKETS = [1, 4, 16, 64, 256, 400, 1024, 4096];
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
@@ -59,6 +61,13 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   const ingested = metrics.counter('audit_sink_ingest_requests_total', 'EventLists received, by response.', [
     'code',
   ]);
+  const flowOf = (backend: string) => metrics.flow('audit_backend', backend);
+  // A backend retries within its batch, so its reader never sees these failures.
+  const retrying = new Set<string>();
+  const recovered = (backend: string) => {
+    retrying.delete(backend);
+    flowOf(backend).recovered();
+  };
   return {
     /** Initializes the counters that alerts depend on, because a series that begins at 1 shows no increase. */
     beginsAtZero(backends: readonly string[]) {
@@ -81,24 +90,32 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     countBatchFailure: (backend: string, { code }: ColonnadeError) => errors.inc({ backend, code }),
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
+      if (retrying.has(backend)) flowOf(backend).failed(error, RETRY_MS);
       logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and will be retried');
     },
     backendFailing(backend: string, error: unknown) {
       failing.set({ backend }, 1);
       errors.inc({ backend, code: 'unavailable' });
+      retrying.add(backend);
+      flowOf(backend).failed(error, RETRY_MS);
       logger.error({ backend, err: error }, 'the backend is not accepting events');
     },
+    retryFailed: (backend: string, error: unknown) => flowOf(backend).failed(error, RETRY_MS),
     backendWorks(backend: string) {
+      recovered(backend);
       failing.set({ backend }, 0);
       logger.info({ backend }, 'the backend is accepting events again');
     },
     gapWritten(gap: Gap) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
       dropped.inc({ backend: gap.backend, reason: gap.reason }, gap.count);
+      flowOf(gap.backend).dropped(gap.count, `a gap record takes their place (${gap.reason})`);
       logger.error({ ...gap }, 'gap record written');
     },
     gapRefused(gap: Pick<Gap, 'backend' | 'from' | 'to'>) {
       failing.set({ backend: gap.backend }, 1);
+      const why = `records ${gap.from} to ${gap.to} are gone; set AUDIT_LOG_ACCEPT_GAP_TO to continue`;
+      flowOf(gap.backend).failed(why, Number.POSITIVE_INFINITY);
       logger.error(
         { ...gap },
         'records missing from this file are no longer in the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
@@ -106,15 +123,18 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
       counted.inc({ backend, outcome: 'dead' });
+      flowOf(backend).dropped(1, `it became a dead letter (${reason})`);
       logger.error({ backend, seq, reason, detail }, 'dead letter stored');
     },
     becameWriter(file: string, found: string, seq: number) {
       writer.set(1);
+      recovered('file');
       failing.set({ backend: 'file' }, 0);
       logger.info({ file, found, seq }, 'writing the file');
     },
     waitingForLock(file: string) {
       writer.set(0);
+      recovered('file');
       logger.info({ file }, 'another replica is writing the file');
     },
     lockLost: (file: string) =>
@@ -151,6 +171,9 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       ingested.inc({ code: 'aborted' });
       logger.warn({ cluster }, 'the sender aborted its request');
     },
-    ingestFailed: (error: unknown) => logger.warn({ err: error }, 'an EventList was refused'),
+    ingestFailed(error: unknown, status: number) {
+      if (status >= 500) metrics.flow('http').failed(error);
+      logger.warn({ err: error }, 'an EventList was refused');
+    },
   };
 }

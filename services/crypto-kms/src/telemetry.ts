@@ -49,6 +49,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'Audit records that are queued but not yet acknowledged.',
     [],
   );
+  const queue = metrics.flow('audit_queue');
   return {
     handled({ endpoint, code, durationMs }: { endpoint: string; code: string; durationMs: number }) {
       requests.inc({ endpoint, code });
@@ -111,12 +112,17 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     recordsLost(count: number) {
       lost.inc(count);
+      queue.dropped(count, 'crypto-kms stopped first');
       logger.error({ count }, 'audit records dropped at shutdown');
     },
     recordUnstorable(error: ColonnadeError) {
       unstorable.inc();
+      queue.dropped(1, error);
       logger.error({ code: error.code, err: error }, 'audit record cannot be stored');
     },
-    recordsPending: (count: number) => pending.set(count),
+    recordsPending(count: number) {
+      pending.set(count);
+      queue.waiting(count);
+    },
   };
 }

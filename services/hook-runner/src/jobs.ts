@@ -29,6 +29,7 @@ export function leadJob(parts: LeadParts): Job {
     run: ({ signal }) => leadOnce(parts, signal),
     backoff: { firstMs: 1000 },
     logFailure: parts.telemetry.leadFailed,
+    flow: parts.telemetry.flow('job', 'lead'),
   };
 }
 

@@ -62,6 +62,7 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const entries = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isFile());
   const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(UNFINISHED));
+  deps.telemetry.refreshesWait(names.length);
   const failures: unknown[] = [];
   for (const name of names.sort()) {
     if (signal.aborted) break;
@@ -72,6 +73,7 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
       failures.push(error);
     }
   }
+  deps.telemetry.refreshesWait(failures.length);
   if (failures.length > 0) throw failures[0];
 }
 

@@ -45,7 +45,7 @@ export async function createHookRunner(
   const metrics = createMetrics('hook-runner');
   const telemetry = createTelemetry(logger, metrics, config.generationLogLevel);
   await using started = new AsyncDisposableStack();
-  const bus = started.use(await connectService('hook-runner', config, logger));
+  const bus = started.use(await connectService('hook-runner', config, logger, metrics));
   const { auditor } = started.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
@@ -103,6 +103,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
   };
   await using jobs = startJobs(
     leaderJobs({ config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: stop.hooks }),
+    telemetry,
   );
   // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.
   using _stopping = addAbortListener(stop.taking, () => void jobs[Symbol.asyncDispose]());

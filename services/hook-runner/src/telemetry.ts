@@ -12,10 +12,13 @@ export type Telemetry = ReturnType<typeof createTelemetry>;
 
 /** A log line shows at most this many items of a list, plus the total. The history has the full list. */
 const NAMED_MOST = 20;
+/** How long an interrupted generation still counts as failing while it waits to be retried. */
+const BROKEN_RETRY_MS = 30_000;
 const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
 export function createTelemetry(logger: Logger, metrics: Metrics, generationLevel?: string) {
   return {
+    flow: metrics.flow,
     ...hookEvents(logger, metrics),
     ...generationEvents(
       generationLevel === undefined ? logger : logger.child({}, { level: generationLevel }),
@@ -101,9 +104,11 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     'Minions that generations updated or failed to update.',
     ['outcome'],
   );
+  const flow = metrics.flow('generations');
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
+    changesWait: (isWaiting: boolean) => flow.waiting(Number(isWaiting)),
     generationBegan: (
       generation: string,
       touched: number,
@@ -120,6 +125,7 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });
+      flow.recovered();
       minions.inc({ outcome: 'updated' }, updated.length);
       minions.inc({ outcome: 'failed' }, failed.length);
       for (const [step, ms] of times.steps) {
@@ -156,6 +162,7 @@ function generationEvents(logger: Logger, metrics: Metrics) {
       ),
     generationBroken(generation: string, error: unknown) {
       generations.inc({ status: 'broken' });
+      flow.failed(error, BROKEN_RETRY_MS);
       general.error({ generation, err: error }, 'Policy generation was interrupted and will be retried');
     },
     generationsFailed: (error: unknown) =>
@@ -180,7 +187,11 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       leads.set(1);
       logger.info({ file }, 'this runner is the leader');
     },
-    leadEnded: () => leads.set(0),
+    leadEnded() {
+      leads.set(0);
+      // These queues now belong to the next leader.
+      for (const name of ['generations', 'refreshes'] as const) metrics.flow(name).waiting(0);
+    },
     standsBy(file: string) {
       leads.set(0);
       logger.info({ file }, 'another runner is the leader');
@@ -220,6 +231,9 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => taken.inc({ outcome }, count),
     unreadable(seq: number, error: unknown) {
       taken.inc({ outcome: 'unreadable' });
+      metrics
+        .flow('reader', 'hook-runner')
+        .dropped(1, `the event ${seq} is unreadable, so its hooks did not run`);
       logger.error({ seq, err: error }, 'skipping an unreadable event');
     },
     failed(error: ColonnadeError, attempt: number) {
@@ -230,12 +244,14 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       logger.error({ run, tries }, "an event's hooks kept failing, so it is now a dead letter"),
     retriesFailed: (error: unknown) =>
       logger.error({ err: error }, 'cannot retry an event whose hooks failed'),
+    refreshesWait: (lists: number) => metrics.flow('refreshes').waiting(lists),
     refreshTold(generation: string, masters: number, minions: number) {
       refreshes.inc({ outcome: 'told' }, minions);
       logger.info({ generation, masters, minions }, 'refresh sent to the masters');
     },
     refreshDropped(generation: string, minions: number) {
       refreshes.inc({ outcome: 'dropped' }, minions);
+      metrics.flow('refreshes').dropped(minions, 'the masters could not be told in time');
       logger.error({ generation, minions }, 'refresh dropped: it could not be sent to the masters in time');
     },
     refreshUnreadable: (generation: string, lines: number) =>

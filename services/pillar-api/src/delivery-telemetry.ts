@@ -16,8 +16,12 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     countFailure: () => faults.inc({ kind: 'exchange' }),
     failed: (err: unknown, subscriber?: string) =>
       logger.warn({ err, subscriber }, 'cannot deliver events; retrying'),
-    gap: (subscriber: string, stream: string, missed: number | null) =>
-      warn('gap', { subscriber, stream, missed }, 'events were lost before they reached an inbox'),
+    flow: metrics.flow,
+    gap(subscriber: string, stream: string, missed: number | null) {
+      const cause = `they expired or were removed from ${stream} first${missed === null ? ', and the exact number is unknown' : ''}`;
+      metrics.flow('inbox', subscriber).dropped(missed ?? 1, cause);
+      warn('gap', { subscriber, stream, missed }, 'events were lost before they reached an inbox');
+    },
     deadLettered: (subscriber: string, count: number) =>
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
     webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>

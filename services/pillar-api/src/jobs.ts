@@ -213,13 +213,17 @@ async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise
       ...whileConnected,
       run: async (round) => serveSubscriber(await openDelivery(parts, subscriber, readEnds), round.signal),
       ...reportDelivery(parts.telemetry, subscriber.service),
+      flow: parts.telemetry.flow('inbox', subscriber.service),
     }),
   );
   const report = reportDelivery(parts.telemetry);
-  await using _jobs = startJobs({
-    matchWorkers: { ...whileConnected, run: workers.match, ...report },
-    disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
-  });
+  await using _jobs = startJobs(
+    {
+      matchWorkers: { ...whileConnected, run: workers.match, ...report },
+      disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
+    },
+    parts.telemetry,
+  );
   await untilAborted(signal);
   // Stop the subscribers' jobs first, because another process may already hold the lease.
   await workers[Symbol.asyncDispose]();

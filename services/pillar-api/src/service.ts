@@ -90,7 +90,7 @@ export async function createPillarApi(
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);
-  const bus = stack.use(await connectService(SERVICE.name, config, logger));
+  const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
   const { auditor, watch } = stack.use(openAuditor({ bus, service: SERVICE.name, config, logger, metrics }));
   const kms = createKms(bus);
   const schemas = stack.use(createSchemas());
@@ -222,6 +222,7 @@ export async function createPillarApi(
         registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
         recordRetired: () => recordRetired(auditor, retired),
       }),
+      metrics,
     ),
   );
 

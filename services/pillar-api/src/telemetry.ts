@@ -1,8 +1,9 @@
-import type { DeadLetterReason } from '@colonnade/contracts';
+import type { ColonnadeError, DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { SeenClaims } from '@colonnade/identity';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
 import { createHealthTelemetry } from './health-telemetry.ts';
 
@@ -36,6 +37,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     'Unix time at which a token expires, for tokens that expire within 14 days',
     ['token'],
   );
+  const dropLines = createRateLimiter({ burst: 1, perMinute: 6 });
   const relay = createRelayEvents(logger, metrics);
   return {
     ...relay,
@@ -57,6 +59,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
         'request answered',
       );
     },
+    serverError: (error: ColonnadeError) => metrics.flow('http').failed(error),
     membershipsSettled(changed: number): void {
       if (changed > 0) logger.info({ changed }, 'repaired rule-based memberships');
     },
@@ -71,6 +74,11 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     },
     serviceEvent(outcome: 'stored' | 'duplicate' | 'stream_full' | DeadLetterReason): void {
       ofServices.inc({ outcome });
+    },
+    publishesDropped(sender: string, count: number, error: ColonnadeError): void {
+      metrics.flow('publish', sender).dropped(count, error);
+      if (count > 1 || dropLines.take(sender).allowed)
+        logger.warn({ sender, count, code: error.code, why: error.message }, 'dropping plain NATS publishes');
     },
     inventoryFailed(outcome: 'told' | 'suppressed'): void {
       inventories.inc({ outcome });

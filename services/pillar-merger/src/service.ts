@@ -60,7 +60,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const health = createHealth();
 
   await using work = new AsyncDisposableStack();
-  const bus = work.use(await connectService('pillar-merger', config, logger));
+  const bus = work.use(await connectService('pillar-merger', config, logger, metrics));
   const reader = work.use(await openEstateReader(placeOf(config)));
   const masters = createMasterWatch();
   const estate = createEstateCache({
@@ -85,7 +85,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const wakeSession = (): void => jobs.beat.wake();
   const bridge = work.use(openBridge(config, answering, { reader, telemetry, vitals, wakeSession }));
   const saltBox = listenToSaltBox(config, answering, telemetry, work);
-  const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry })));
+  const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry }), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   work.use(await serveBus(config, { bus, estate, telemetry, vitals }, bridge));
@@ -158,7 +158,7 @@ function listenToSaltBox(
       events: telemetry.saltBox,
     }),
   );
-  const jobs = work.use(startJobs(saltBoxJobs(listener)));
+  const jobs = work.use(startJobs(saltBoxJobs(listener), telemetry));
   return listener;
 }
 

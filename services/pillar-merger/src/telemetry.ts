@@ -1,3 +1,4 @@
+import { ColonnadeError } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
@@ -19,12 +20,16 @@ const TROUBLE: ReadonlySet<string> = new Set([
   'lost',
 ]);
 
+/** Codes for a request that was rightly refused. Any other failure counts against the master's merges. */
+const REFUSALS: ReadonlySet<string> = new Set(['bad_request', 'forbidden', 'unknown_minion']);
+
 const WARN_EVERY_MS = 1000;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
   const counters = requestMetrics(metrics);
   return {
     ...requestTelemetry(logger, metrics, counters),
+    flow: metrics.flow,
     ...sealTelemetry(metrics),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
@@ -44,10 +49,21 @@ function requestMetrics(metrics: Metrics) {
     ['code'],
   );
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
-  return { requests, seconds, claimed };
+  const noteFailure = (master: string, code: string, error: ColonnadeError | undefined): void => {
+    if (REFUSALS.has(code)) return;
+    const why = error?.message ?? 'the master had stopped waiting';
+    metrics
+      .flow('merges', master)
+      .failed(new ColonnadeError('unavailable', `${why} (${code})`, { cause: error }));
+  };
+  return { requests, seconds, claimed, noteFailure };
 }
 
-function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds, claimed }: RequestMetrics) {
+function requestTelemetry(
+  logger: Logger,
+  metrics: Metrics,
+  { requests, seconds, claimed, noteFailure }: RequestMetrics,
+) {
   const backlog = metrics.gauge(
     'merger_backlog_seconds',
     'Longest recent wait of a request, in Redis and then for memory.',
@@ -67,6 +83,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
       const { master, id, deliveries } = entry;
+      noteFailure(master, code, error);
       const facts = {
         code,
         master,
@@ -122,7 +139,11 @@ const DROPPED: Readonly<Record<Dropped, string>> = {
   overloaded: 'too many requests are open',
 };
 
-function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds, claimed }: RequestMetrics) {
+function saltBoxTelemetry(
+  logger: Logger,
+  metrics: Metrics,
+  { requests, seconds, claimed, noteFailure }: RequestMetrics,
+) {
   const messages = metrics.counter(
     'merger_salt_box_messages_total',
     "Messages on Salt.Box's channel: `handled`, left to an `other_merger`, or dropped as `unreadable`, `no_token` or `overloaded`.",
@@ -148,6 +169,9 @@ function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
       ),
     dropped(why: Dropped, facts: object) {
       messages.inc({ outcome: why });
+      // Another merger may have the token, and an unreadable message is not a request.
+      if (why === 'overloaded') metrics.flow('salt_box').dropped(1, DROPPED[why]);
+      if (why === 'no_token') metrics.flow('salt_box').failed(DROPPED[why]);
       loggerFor(`dropped ${why}`)?.warn(facts, `Salt.Box request dropped: ${DROPPED[why]}`);
     },
     takenOver({ master }: Pick<Request, 'master'>) {
@@ -161,6 +185,7 @@ function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
       requests.inc({ code });
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
+      noteFailure(master, code, error);
       const facts = { code, master, durationMs: Math.round(durationMs), reason: error?.message };
       if (code === 'internal') loggerFor(code)?.error({ ...facts, err: error }, 'Salt.Box request failed');
       else if (TROUBLE.has(code)) loggerFor(code)?.warn({ ...facts, err: error }, 'Salt.Box request failed');
@@ -187,6 +212,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
     streamFault({ master, kind, dropped: entries }: StreamFault) {
       streamFaults.inc({ kind });
       dropped.inc({ kind }, entries);
+      metrics.flow('merges', master).dropped(entries, `its stream in Redis had to be repaired (${kind})`);
       logger.warn({ master, kind, dropped: entries }, 'request stream repaired');
     },
     prepared() {

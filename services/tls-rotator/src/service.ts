@@ -51,7 +51,7 @@ export async function createTlsRotator(
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
   const client = started.use(createKubeClient(config.kubeconfigFile));
-  const bus = started.use(createLateBus(config, logger));
+  const bus = started.use(createLateBus(config, logger, metrics));
   const spool: Spool = await openSpool(config.spoolDir, bus.publish, telemetry, () =>
     jobs.publishSpool.wake(),
   );
@@ -64,7 +64,7 @@ export async function createTlsRotator(
   let controller: Controller | undefined;
   const leadership = leadershipOf(config, client, telemetry, () => controller?.kick());
   const jobs = started.use(
-    startJobs(rotatorJobs({ leadership, leaseMs: config.leaseMs, bus, spool, telemetry })),
+    startJobs(rotatorJobs({ leadership, leaseMs: config.leaseMs, bus, spool, telemetry }), metrics),
   );
   const isLeader = () => leadership.isLeader();
   const { namespace, nodePollMs, resyncMs } = config;

@@ -8,6 +8,9 @@ import { EXPIRY_WARNING_MS } from './verdicts.ts';
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
+/** How long a failed pass or watch still counts as failing while it waits to be retried. */
+const RETRY_MS = 30_000;
+
 export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
     ...watchEvents(logger, metrics),
@@ -34,6 +37,7 @@ function watchEvents(
     },
     watchFailed(path, error) {
       broken.inc({ why: error.code });
+      metrics.flow('job', 'watchKubernetes').failed(error, RETRY_MS);
       logger.warn({ path, code: error.code, err: error }, 'watch failed');
     },
     leaderIs(is) {
@@ -91,14 +95,18 @@ function recordEvents(logger: Logger, metrics: Metrics) {
     [],
   );
   const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
+  const spool = metrics.flow('audit_queue');
   let away = false;
   return {
     pending(count: number) {
       waiting.set(count);
+      spool.waiting(count);
       if (count === 0) away = false;
     },
     lost(count: number, error?: unknown) {
       gone.inc(count);
+      spool.dropped(count, 'the spool was full');
+      if (error !== undefined) spool.failed(error);
       logger.error({ count, err: error }, 'could not save a record to the spool');
     },
     publishFailed(error: ColonnadeError) {
@@ -154,6 +162,7 @@ function passEvents(logger: Logger, metrics: Metrics) {
       logger.warn(facts, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
+      metrics.flow('rotations', name).failed(error, RETRY_MS);
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');
     },
     /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */

@@ -52,6 +52,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     [],
   );
   const reloads = metrics.counter('audit_policy_loads_total', 'Audit policies read', ['outcome']);
+  const flow = metrics.flow('audit');
   // Initialize the counters that alerts use, because a series that first appears with the value 1 shows no increase.
   for (const stage of [...AUDIT_STAGES, 'batch']) failures.inc({ stage }, 0);
   for (const outcome of ['loaded', 'refused']) reloads.inc({ outcome }, 0);
@@ -66,13 +67,18 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     },
     failed({ stage, error }) {
       failures.inc({ stage });
+      flow.failed(error);
       logger.warn({ stage, err: error }, 'audit record not acknowledged');
     },
     dropped({ count }) {
       lost.inc(count);
+      flow.dropped(count, 'too many records were waiting, or NATS refused them');
       logger.error({ count }, 'audit records dropped');
     },
-    waiting: ({ count }) => waiting.set(count),
+    waiting({ count }) {
+      waiting.set(count);
+      flow.waiting(count);
+    },
     rejected({ auditID, error }) {
       refused.inc();
       logger.error({ auditID, err: error }, 'request refused: its audit record could not be stored');

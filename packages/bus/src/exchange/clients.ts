@@ -1,17 +1,19 @@
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import type { Msg, NatsConnection } from '@nats-io/transport-node';
+import type { Msg, NatsConnection, Subscription } from '@nats-io/transport-node';
 import { CONNECTIONS_SUBJECT, LOGIN_SUBJECT, OUTSIDE, subjectsOfService } from './config.ts';
 import { issuerOf } from './keys.ts';
 
 /** One host of an outside service. */
 export type ExchangeClient = { service: string; enrolment: string };
 
-/** An event sent by a client, which waits for either `accept` or `refuse`. */
+/** An event sent by a client. Answer it with either `accept` or `refuse`. */
 export type Publication = {
   from: ExchangeClient;
   /** Keyed by lowercase header name. */
   headers: Record<string, string>;
   payload: Uint8Array;
+  /** The message has no reply subject, so its sender gets no answer. */
+  isPlain: boolean;
   accept(stored: { seq: number; duplicate: boolean; warnings?: string[] }): void;
   /** @param status an HTTP status code */
   refuse(status: number, why: string): void;
@@ -90,19 +92,24 @@ function clientNamed(name: string): ExchangeClient {
 export function servePublications(
   connection: NatsConnection,
   take: (publication: Publication) => void,
-): void {
-  connection.subscribe(subjectsOfService('*').publish, {
+): Subscription {
+  const answerer = (reply: string | undefined) => (body: object) => {
+    if (reply && !connection.isClosed()) connection.publish(reply, JSON.stringify(body));
+  };
+  return connection.subscribe(subjectsOfService('*').publish, {
     queue: QUEUE,
     callback(error, message) {
       const from = error === null ? senderOf(message) : undefined;
       if (from === undefined) return;
-      const answer = (body: object) => void (connection.isClosed() || message.respond(JSON.stringify(body)));
+      const answer = answerer(message.reply);
       take({
         from,
         headers: Object.fromEntries(
           Array.from(message.headers ?? [], ([name, values]) => [name.toLowerCase(), values.at(-1) ?? '']),
         ),
-        payload: message.data,
+        // Copy the bytes, or a small event that waits would keep a whole network buffer in memory.
+        payload: new Uint8Array(message.data),
+        isPlain: !message.reply,
         accept: (stored) => answer({ stream: SERVICE_EVENTS_STREAM, ...stored }),
         refuse: (code, description) => answer({ error: { code, err_code: code, description } }),
       });

@@ -1,3 +1,4 @@
+import { within } from '@colonnade/service-kit/scheduling';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachable } from '../copies.ts';
@@ -24,6 +25,7 @@ export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
 export type Inbox = ReturnType<Exchange['inboxOf']>;
 
 const LIMIT_MS = 5000;
+const DRAIN_MS = 1000;
 const NEW_INBOX_MS = 10_000;
 
 /** Connects pillar-api to the exchange, and answers logins and publications until disposed. @throws ColonnadeError `bus_unavailable` */
@@ -40,7 +42,7 @@ export async function connectExchange(options: ExchangeOptions) {
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
-  servePublications(connection, options.take);
+  const publications = servePublications(connection, options.take);
   passOnDelayedNaks(connection);
   serveLogins(auth, options.key, options.admit);
   const heartbeat = watchPeers({ connection, auth, system }, options.logger);
@@ -52,6 +54,9 @@ export async function connectExchange(options: ExchangeOptions) {
      * Call this every `HEARTBEAT_MS`. After the first call, other instances disconnect this one if its heartbeats stop.
      */
     heartbeat,
+    /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
+    stopTaking: (): Promise<void> =>
+      within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => {}),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {

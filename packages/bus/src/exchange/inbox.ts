@@ -3,6 +3,7 @@ import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jets
 import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
 import { supportsBatches } from '../publish-batch.ts';
+import { readStream } from '../read-stream.ts';
 import { INBOX_PREFIX, subjectsOfService } from './config.ts';
 import { type Identified, publishAll } from './publish-all.ts';
 
@@ -106,6 +107,11 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
         subscription: config.description,
         incarnation: config.metadata?.incarnation,
       };
+    },
+    /** Returns the time at which the oldest waiting event entered the inbox. */
+    async readOldestAtMs(): Promise<number | undefined> {
+      const first = { from: { afterSeq: 0 }, limit: 1, subject: subjects.event };
+      return (await readStream(connection, stream, first))[0]?.storedAtMs;
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */

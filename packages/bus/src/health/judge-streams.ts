@@ -140,7 +140,7 @@ export function judgeCopies(
 }
 
 /**
- * Reports readers that are absent or far behind.
+ * Reports readers that are absent.
  * @param silent the services that are already reported as down
  */
 export function judgeReaders(
@@ -160,18 +160,13 @@ export function judgeReaders(
     const user =
       POSSIBLE_CONSUMERS.find((one) => one.stream === stream && one.durable === name)?.user ?? name;
     const isAway = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
-    if (!isAway && pending < HEALTH_CHECKS.reader.limits.backlog) return [];
+    if (!isAway) return [];
     const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
     const log = logs.get(name);
-    const told = isAway
-      ? {
-          title: log ? `No ${user} is writing ${log.name}` : `${nameOf(reader)} has no active reader`,
-          detail: `Start ${who}, or check its log.`,
-        }
-      : {
-          title: `${pending} messages in ${stream} are waiting for ${name}`,
-          detail: `The reader is slow or has stopped. Check the log of ${who}.`,
-        };
+    const told = {
+      title: log ? `No ${user} is writing ${log.name}` : `${nameOf(reader)} has no active reader`,
+      detail: `Start ${who}, or check its log.`,
+    };
     if (log?.host !== undefined && lostHosts.includes(log.host))
       told.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
     return [{ check: 'reader', about: nameOf(reader), problem: { urgency: 'soon', ...told } }];

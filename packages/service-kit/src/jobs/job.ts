@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Backoff, backoffMs } from '../backoff.ts';
+import type { Flow } from '../flow.ts';
 import { createRateLimiter } from '../rate-limiter.ts';
 import { holdLease, type LeaseTerms } from './lease.ts';
 
@@ -22,6 +23,8 @@ export type Job = {
   logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
   countFailure?(error: unknown): void;
+  /** Tells `colonnade health` whether the rounds keep failing. */
+  flow?: Flow | undefined;
   /** Runs once after the last round, to flush pending work or release resources. */
   finish?(): Promise<void>;
   /** In a job table, keep this job running until the others have stopped. */
@@ -56,6 +59,8 @@ export type RunningJob = AsyncDisposable & {
 
 const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
+/** A job that pauses for longer than this would still be reported long after its outage had ended. */
+const REPORTED_PAUSE_MS = 30_000;
 /** Node.js fires a timer immediately if its delay is longer than this. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
@@ -93,6 +98,7 @@ export function startJob(job: Job): RunningJob {
       try {
         const next = await runRound(job, signal);
         inARow = 0;
+        job.flow?.recovered();
         await rest(next === 'more' ? 0 : (next?.pauseMs ?? job.everyMs), true);
       } catch (error) {
         // A round that was interrupted by `stop` doesn't count as a failure.
@@ -142,6 +148,7 @@ function createReporter(job: Job): (error: unknown, failure: Failure) => void {
   return (error, failure) => {
     try {
       if (failure.inARow === 1) isRowLogged = false;
+      job.flow?.failed(error, Math.min(failure.retryInMs, REPORTED_PAUSE_MS));
       job.countFailure?.(error);
       if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
       isRowLogged = true;

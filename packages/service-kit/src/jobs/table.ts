@@ -1,3 +1,4 @@
+import type { Flows } from '../flow.ts';
 import { untilAborted } from '../scheduling.ts';
 import { type Job, type RunningJob, startJob } from './job.ts';
 
@@ -8,9 +9,17 @@ export type RunningJobs<Table extends JobTable> = AsyncDisposable & {
   readonly [Name in keyof Table]: RunningJob;
 };
 
-/** Starts every job in a table. A job that fails retries on its own, without affecting the others. */
-export function startJobs<Table extends JobTable>(table: Table): RunningJobs<Table> {
-  const jobs = Object.entries(table).map(([name, job]) => [name, startJob(job)] as const);
+/**
+ * Starts every job in a table. A job that fails retries on its own, without affecting the others.
+ * @param flows gives each job a flow
+ */
+export function startJobs<Table extends JobTable>(
+  table: Table,
+  flows?: Pick<Flows, 'flow'>,
+): RunningJobs<Table> {
+  const jobs = Object.entries(table).map(
+    ([name, job]) => [name, startJob({ flow: flows?.flow('job', name), ...job })] as const,
+  );
   return {
     ...(Object.fromEntries(jobs) as Record<keyof Table, RunningJob>),
     async [Symbol.asyncDispose]() {

@@ -43,6 +43,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
           // Retrying won't bring back a lost lock.
           requireLock();
           if (fault === undefined) telemetry.backendFailing(NAME, thrown);
+          else telemetry.retryFailed(NAME, thrown);
           fault = `the log cannot be written: ${(thrown as NodeJS.ErrnoException).code ?? 'unknown'}`;
           await pause(backoffMs(failures, BACKOFF), signal);
           if (signal.aborted) throw thrown;

@@ -98,7 +98,7 @@ export async function startIngest(
       const error = toColonnadeError(thrown);
       const status = STATUS[error.code] ?? 500;
       deps.telemetry.ingestAnswered(status);
-      deps.telemetry.ingestFailed(error);
+      deps.telemetry.ingestFailed(error, status);
       // Close the connection, or the unread part of the body would tie it up.
       if (!request.complete) response.setHeader('connection', 'close');
       if (status === 429 || status === 503) response.setHeader('retry-after', '1');

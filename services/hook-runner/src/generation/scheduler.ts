@@ -64,7 +64,9 @@ export function createScheduler(
     // Read this before `pending()`. In the opposite order, a retry that became due between the two reads would be
     // missed.
     const dueInMs = store.dueInMs() ?? LOOK_EVERY_MS;
-    if (store.pending() === undefined) {
+    const isWaiting = store.pending() !== undefined;
+    telemetry.changesWait(isWaiting);
+    if (!isWaiting) {
       takeChanges();
       return { pauseMs: Math.min(dueInMs, LOOK_EVERY_MS) };
     }
@@ -85,6 +87,7 @@ export function createScheduler(
       (failed) => failed && 'failed',
     );
     retry = failure && planRetry(id, failure);
+    telemetry.changesWait(failure !== undefined);
     return 'more';
   };
 

@@ -80,10 +80,13 @@ export function startCopy(
     }
     if (!isSent() || !lease.isHeld()) throw leaseLost();
   };
-  const jobs = startJobs({
-    sendChanges: { everyMs: 250, when: lease.isHeld, run: sendChanges, logFailure: telemetry.copyFailed },
-    readLimit: { everyMs: 10_000, waitsFirst: true, run: space.readLimit },
-  });
+  const jobs = startJobs(
+    {
+      sendChanges: { everyMs: 250, when: lease.isHeld, run: sendChanges, logFailure: telemetry.copyFailed },
+      readLimit: { everyMs: 10_000, waitsFirst: true, run: space.readLimit },
+    },
+    telemetry,
+  );
   const release = async () => {
     await jobs.sendChanges.stop();
     while (lease.isHeld() && (await sendChanges()) === 'more');

@@ -1,4 +1,5 @@
 import type { Bus } from '@colonnade/bus';
+import { judgeFlows } from '@colonnade/bus/judge-flows';
 import { findLostHosts, judgeServices } from '@colonnade/bus/judge-services';
 import {
   judgeCopies,
@@ -23,6 +24,7 @@ import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
 import type { Events } from '../telemetry.ts';
+import { readBacklogs } from './backlogs.ts';
 import { watchReferences } from './broken-references.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
@@ -152,6 +154,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
     const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
     return [
       ...ofProcesses,
+      ...judgeFlows(vitals),
       unanswering('NATS', 'A NATS stream is not responding', detail, [
         'streams',
         'hook-runner',
@@ -170,6 +173,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
     ...judgeStoring(streams, vitals),
     ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),
     ...judgeCopies('NATS server', streams, lostHosts),
+    ...judgeFlows(vitals, await readBacklogs(bus, survey)),
     ...judgeReaders(consumers, silent, notes.placement, lostHosts),
   ];
 }

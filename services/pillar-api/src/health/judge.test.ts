@@ -23,12 +23,12 @@ test('losing Redis is urgent only if every merger reports it', () => {
   assert.equal(urgencyOf([failing], ['pillar-merger', 'pillar-merger']), 'soon');
 });
 
-test('a reader is a problem when it is absent or far behind, but not while it is working', () => {
+test('a reader is a problem when it is absent, but not while it is working', () => {
   const judge = (lag: Partial<ConsumerLag>, silent: string[] = []) => {
     const idle = { pending: 0, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
     return titlesOf(judgeReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
   };
-  assert.deepEqual(judge({ pending: 10_000, readers: 1 }), ['10000 messages in AUDIT are waiting for file']);
+  assert.deepEqual(judge({ pending: 10_000, readers: 1 }), []);
   assert.deepEqual(judge({ pending: 5 }), ['No audit-sink is writing the audit log']);
   assert.deepEqual(judge({ pending: 5 }, ['audit-sink']), []);
   assert.deepEqual(judge({ pending: 5, unacknowledged: 1 }), []);

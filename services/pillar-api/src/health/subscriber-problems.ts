@@ -1,4 +1,5 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
+import { judgeStates } from '@colonnade/bus/judge-flows';
 import { judgeCopies } from '@colonnade/bus/judge-streams';
 import { HEALTH_CHECKS, LIMITS, SERVICE_EVENTS_STREAM, unknownState } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -93,13 +94,22 @@ async function examineInbox(
     wants.webhook === undefined
       ? []
       : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), fill.events, webhookOrigins);
+  const oldestAtMs = fill.events === 0 ? undefined : await inbox.readOldestAtMs();
+  const waiting = judgeStates([
+    { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
+  ]);
   const { position } = await readProgress(inbox, subscriber, fill.incarnation);
   const reached = {
     reader: `the inbox of ${service}`,
     handledUntil: () => position[SERVICE_EVENTS_STREAM].seq,
   };
   return {
-    findings: [judgeInbox(service, fill, inboxEvents), ...judgeDeadLetters(service, fill), ...webhook],
+    findings: [
+      judgeInbox(service, fill, inboxEvents),
+      ...judgeDeadLetters(service, fill),
+      ...webhook,
+      ...waiting,
+    ],
     reached: wants.events.some((pattern) => pattern.includes(':')) ? [reached] : [],
   };
 }

@@ -43,7 +43,7 @@ import { rateKeyOfHost } from './key-rates.ts';
 import { noRouteError, refuseEmptyId } from './no-route.ts';
 import { addOutcome } from './outcome.ts';
 import { withParser } from './own-parser.ts';
-import { fromHttpError, writeProblem } from './problem.ts';
+import { fromHttpError, PROBLEMS, writeProblem } from './problem.ts';
 import { limitRate } from './rates.ts';
 import { type OnRefused, runRefusalHandler } from './refusal.ts';
 import { type OpenRoute, type Route, writeAnswer } from './route.ts';
@@ -355,6 +355,10 @@ function answerError(
   );
   request.problemCode = error.code;
   request.problemReason = error.reason;
+  if (PROBLEMS[error.code].status >= 500) {
+    const what = `${request.method} ${request.routeOptions.url ?? 'none'}: ${error.message}`;
+    events.serverError(new ColonnadeError(error.code, what, { cause: error }));
+  }
   if (error.code === 'internal') events.faulted({ requestId: request.id, error: thrown });
   return writeProblem(reply, error, request.id);
 }

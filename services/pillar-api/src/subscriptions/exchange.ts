@@ -20,7 +20,8 @@ import type { Health, Logger } from '@colonnade/service-kit';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
 import type { Kms } from '../kms/kms.ts';
-import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
+import { createIntake } from '../service-events/intake.ts';
+import { type IntakeParts, intakeSteps } from '../service-events/over-nats.ts';
 import type { Events } from '../telemetry.ts';
 import type { DeliveryParts } from './deliver.ts';
 import { readInboxReaders } from './readers.ts';
@@ -55,6 +56,7 @@ export const ADD_EXCHANGE =
 export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
   const access = readAccess(config);
   const link: Link = {};
+  const intake = createIntake(intakeSteps(parts, config.requestBudgetMs));
   const requireAccess = () => {
     if (access !== undefined) return access;
     throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE}`);
@@ -73,7 +75,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,
         admit: (...login) => admit(parts, ...login),
-        take: createIntake(parts, config.requestBudgetMs),
+        take: intake.take,
       });
       link.exchange = await link.connecting;
     },
@@ -129,7 +131,9 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
     secretOf: (subscriber: Subscriber) =>
       `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
-      await (await link.connecting?.catch(() => undefined))?.[Symbol.asyncDispose]();
+      await using exchange = await link.connecting?.catch(() => undefined);
+      await exchange?.stopTaking();
+      await intake[Symbol.asyncDispose]();
     },
   };
 }

@@ -8,6 +8,7 @@ import {
 } from '@colonnade/bus';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
 import type { Logger } from '@colonnade/service-kit';
+import type { Flows } from '@colonnade/service-kit/flow';
 import type { SpoolItem } from './spool.ts';
 
 export type LateBus = AsyncDisposable & {
@@ -26,14 +27,14 @@ export type LateBus = AsyncDisposable & {
 const PUBLISH_BUDGET_MS = 5000;
 
 /** Creates a NATS connection that can be established later, so that a rotation never waits for NATS. */
-export function createLateBus(config: BusConfig, logger: Logger): LateBus {
+export function createLateBus(config: BusConfig, logger: Logger, flows?: Flows): LateBus {
   let bus: Bus | undefined;
   let wanted: [ServiceDescription, readonly Route[]] | undefined;
   let serving: Promise<ServedService> | undefined;
   return {
     isConnected: () => bus?.isConnected() === true,
     async connect() {
-      bus ??= await connectService('tls-rotator', config, logger);
+      bus ??= await connectService('tls-rotator', config, logger, flows);
       serving = wanted && bus.serve(...wanted);
       await serving;
     },

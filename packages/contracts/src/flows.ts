@@ -1,0 +1,116 @@
+import { z } from 'zod';
+import { int } from './codec.ts';
+
+/** How `health` describes a flow. In `what` and `advice`, `@` stands for the flow's subject, such as a master. */
+export type FlowDefinition = {
+  /** The subject of a sentence that continues with "keep failing". */
+  what: string;
+  /** The things that can be dropped, in the singular. */
+  item: string;
+  advice: string;
+  /** The urgency of a problem under each rule. Anything not listed is `soon`. */
+  urgent?: readonly FlowRule[];
+  /** How long an item may wait, if that differs from the limit of the `waiting` check. */
+  waitMs?: number;
+};
+
+export type FlowRule = 'failing' | 'waiting' | 'dropping';
+
+const HOUR_MS = 3_600_000;
+const SEE_LOG = 'The log has the details.';
+
+/** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
+export const FLOWS = {
+  merges: {
+    what: 'Merges for the master @',
+    item: 'request',
+    advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
+    urgent: ['failing'],
+  },
+  salt_box: {
+    what: "Requests on Salt.Box's channel",
+    item: 'request',
+    advice: 'The masters got no reply. Check the log of pillar-merger.',
+  },
+  http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
+  job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },
+  reader: {
+    what: 'Messages for @',
+    item: 'message',
+    advice: 'Check the log of audit-sink for AUDIT, or else of hook-runner.',
+    urgent: ['failing'],
+  },
+  outbox: {
+    what: 'Events in the outbox',
+    item: 'event',
+    advice:
+      "Hooks, generations and subscribers are waiting too. pillar-api's log says why NATS refuses them.",
+    urgent: ['waiting'],
+  },
+  audit: {
+    what: 'Audit records on their way to NATS',
+    item: 'audit record',
+    advice: 'Check that NATS is running and that the stream AUDIT has room.',
+    urgent: ['failing', 'waiting', 'dropping'],
+  },
+  audit_queue: {
+    what: 'Queued audit records',
+    item: 'audit record',
+    advice: 'Check that NATS is running and that the stream AUDIT has room.',
+    urgent: ['waiting', 'dropping'],
+  },
+  audit_backend: {
+    what: 'Writes to the audit @',
+    item: 'audit record',
+    advice: 'Check the log of audit-sink. "colonnade audit dead" lists any records that were refused.',
+    urgent: ['failing', 'dropping'],
+  },
+  publish: {
+    what: 'Plain NATS publishes from @',
+    item: 'event',
+    advice: 'The service was not told. Have it publish through JetStream, which reports each refusal.',
+  },
+  inbox: {
+    what: 'Events for the subscriber @',
+    item: 'event',
+    advice: 'Run "colonnade subscription get @". If the subscriber is gone, delete its subscription.',
+    urgent: ['failing'],
+    // A subscriber may poll only once a day, or pause for a weekend.
+    waitMs: 72 * HOUR_MS,
+  },
+  generations: {
+    what: 'Policy generations',
+    item: 'change',
+    advice: 'Policies are out of date. Run "colonnade generation list", and check the log of hook-runner.',
+    urgent: ['failing'],
+    // One generation of a large estate can take many minutes.
+    waitMs: HOUR_MS,
+  },
+  refreshes: {
+    what: 'Pillar refreshes',
+    item: 'refresh request',
+    advice:
+      'Some minions may still have their old pillars. Check pillar-merger and Redis, then refresh them.',
+  },
+  rotations: { what: 'Passes over the IngressTLS @', item: 'pass', advice: 'Run "colonnade tls status".' },
+} as const satisfies Record<string, FlowDefinition>;
+
+export type FlowName = keyof typeof FLOWS;
+
+const zAmount = int({ min: 0 });
+
+/**
+ * What one process knows about one flow. It reports durations instead of times, because the hosts' clocks may differ.
+ */
+export const zFlowState = z.object({
+  /** A later release may send a name that this one does not know. */
+  name: z.string(),
+  about: z.string(),
+  /** The current run of failures: how many there were, and the time between the first and the last. */
+  failures: z.object({ count: zAmount, span_ms: zAmount, error: z.string() }).optional(),
+  /** The oldest item has waited at least this long. */
+  waiting_ms: zAmount.optional(),
+  /** The current run of drops, which ends after an hour without one. */
+  drops: z.object({ count: zAmount, cause: z.string() }).optional(),
+});
+export type FlowState = z.infer<typeof zFlowState>;

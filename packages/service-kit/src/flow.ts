@@ -1,0 +1,129 @@
+import {
+  ColonnadeError,
+  clipText,
+  type FlowName,
+  type FlowState,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import type { Metrics } from './telemetry.ts';
+
+/** Records what goes wrong in one queue, consumer or kind of request, for both the metrics and `colonnade health`. */
+export type Flow = {
+  /**
+   * Records a failure. A run of failures ends by itself once they stop, so it needs no traffic to clear.
+   * @param retryInMs for work that is retried, the longest time until the next outcome
+   */
+  failed(error: unknown, retryInMs?: number): void;
+  /** Ends the run of failures. This is only for retried work, since one good request says nothing about the others. */
+  recovered(): void;
+  /** Reports the length of the queue. Its oldest item has waited at least since the queue last shrank or was empty. */
+  waiting(count: number): void;
+  /** @param cause an error, or a sentence that is safe to show */
+  dropped(count: number, cause: unknown): void;
+};
+
+export type Flows = {
+  /** @param about the flow's subject, such as a master. It becomes a label, so a stranger must not get to choose it */
+  flow(name: FlowName, about?: string): Flow;
+  /** Returns the flows that have something to report, for the vitals. */
+  readFlows(): FlowState[];
+};
+
+type Tracked = {
+  name: FlowName;
+  about: string;
+  failures?: { count: number; firstMs: number; lastMs: number; untilMs: number; error: unknown } | undefined;
+  queue?: { count: number; sinceMs: number } | undefined;
+  drops?: { count: number; untilMs: number; cause: unknown } | undefined;
+};
+
+const FAILURES_END_MS = 20_000;
+const DROPS_END_MS = 3_600_000;
+/** Further subjects share one flow. This bounds the metrics, and keeps the vitals within one message. */
+const MAX_SUBJECTS = 500;
+const ERROR_CHARS = 300;
+
+/** @param nowMs a monotonic clock */
+export function createFlows(
+  metrics: Pick<Metrics, 'counter' | 'gauge'>,
+  nowMs: () => number = () => performance.now(),
+): Flows {
+  const labelNames = ['flow', 'about'] as const;
+  const failures = metrics.counter('flow_failures_total', 'Failed requests, batches and rounds', labelNames);
+  const drops = metrics.counter('flow_dropped_total', 'Items that were permanently lost', labelNames);
+  const lengths = metrics.gauge('flow_waiting', 'Items that are waiting inside the process', labelNames);
+  const all = new Map<string, { tracked: Tracked; flow: Flow }>();
+
+  const track = (tracked: Tracked): Flow => {
+    const labels = { flow: tracked.name, about: tracked.about };
+    const current = <Run extends { untilMs: number }>(run: Run | undefined) =>
+      run !== undefined && nowMs() < run.untilMs ? run : undefined;
+    return {
+      failed(error, retryInMs = 0) {
+        failures.inc(labels);
+        const lastMs = nowMs();
+        const { count = 0, firstMs = lastMs } = current(tracked.failures) ?? {};
+        const untilMs = lastMs + retryInMs + FAILURES_END_MS;
+        tracked.failures = { count: count + 1, firstMs, lastMs, untilMs, error };
+      },
+      recovered() {
+        tracked.failures = undefined;
+      },
+      waiting(count) {
+        lengths.set(labels, count);
+        const { queue } = tracked;
+        const sinceMs = queue !== undefined && count >= queue.count ? queue.sinceMs : nowMs();
+        tracked.queue = count === 0 ? undefined : { count, sinceMs };
+      },
+      dropped(count, cause) {
+        if (count === 0) return;
+        drops.inc(labels, count);
+        const before = current(tracked.drops)?.count ?? 0;
+        tracked.drops = { count: before + count, untilMs: nowMs() + DROPS_END_MS, cause };
+      },
+    };
+  };
+  return {
+    flow(name, subject = '') {
+      const about = all.size < MAX_SUBJECTS || all.has(`${name} ${subject}`) ? subject : '(others)';
+      const key = `${name} ${about}`;
+      const known = all.get(key);
+      if (known !== undefined) return known.flow;
+      const tracked: Tracked = { name, about };
+      const flow = track(tracked);
+      all.set(key, { tracked, flow });
+      return flow;
+    },
+    readFlows: () => [...all.values()].flatMap(({ tracked }) => stateOf(tracked, nowMs())),
+  };
+}
+
+function stateOf({ name, about, failures, queue, drops }: Tracked, atMs: number): FlowState[] {
+  const found: Omit<FlowState, 'name' | 'about'> = {};
+  if (failures !== undefined && atMs < failures.untilMs) {
+    const { count, firstMs, lastMs, error } = failures;
+    found.failures = { count, span_ms: Math.round(lastMs - firstMs), error: describe(error) };
+  }
+  if (queue !== undefined) found.waiting_ms = Math.round(atMs - queue.sinceMs);
+  if (drops !== undefined && atMs < drops.untilMs)
+    found.drops = { count: drops.count, cause: describe(drops.cause) };
+  return Object.keys(found).length === 0 ? [] : [{ name, about, ...found }];
+}
+
+/**
+ * Describes an error for everyone who may read `health`. A library's message could quote anything, so only its code is
+ * shown. URLs are cut down to their origin, because a credential can be in the path or the query too.
+ */
+function describe(error: unknown): string {
+  const message = typeof error === 'string' ? error : toColonnadeError(error).message;
+  const code = systemCodeOf(error);
+  const text = code === undefined || message.includes(code) ? message : `${message} (${code})`;
+  return clipText(text.replaceAll(/([a-z][\w+]*:\/\/)(?:\S*@)?([^\s/?#]*)\S*/giu, '$1$2'), ERROR_CHARS);
+}
+
+/** Finds a code such as ENOSPC among an error's causes. */
+function systemCodeOf(error: unknown, depth = 5): string | undefined {
+  if (!(error instanceof Error) || depth === 0) return undefined;
+  const code = !(error instanceof ColonnadeError) && 'code' in error ? String(error.code) : '';
+  return /^[A-Z][A-Z\d_]+$/u.test(code) ? code : systemCodeOf(error.cause, depth - 1);
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { stackForTests } from '../support/stack.ts';
+import { eventually } from './patience.ts';
+import { type Host, outsideOf } from './world.ts';
+
+const world = await stackForTests({ exchangePort: 0 });
+after(() => world[Symbol.asyncDispose]());
+const { stack } = world;
+const { admin, register } = outsideOf(stack);
+
+const echo = (id: string) =>
+  register(id, {
+    types: [{ type: 'order', schema: { type: 'object', required: ['total'] } }],
+    subscription: { events: [`${id}:*`] },
+  });
+const orders = (count: number) =>
+  Array.from({ length: count }, (_, n) => JSON.stringify({ id: `${n}`, type: 'order', data: { total: n } }));
+
+async function publishPlainly(host: Host, messages: readonly string[]): Promise<void> {
+  await using nats = await host.login();
+  for (const message of messages) nats.publish(`colonnade.publish.v1.${host.id}`, message);
+  await nats.flush();
+}
+
+/** Reads the number of a service's events that `health` reports as dropped. */
+async function countDropped(service: string): Promise<number> {
+  const { text } = await admin('GET /health');
+  return Number(new RegExp(`publishes from ${service}: (\\d+) events? dropped`, 'u').exec(text)?.[1] ?? 0);
+}
+
+test('a burst within the default rate arrives whole and in order', async () => {
+  const host = await echo('burst');
+  await publishPlainly(host, orders(590));
+  assert.deepEqual(
+    (await host.receive(590)).map(({ data }) => data.total),
+    [...Array(590).keys()],
+  );
+  assert.equal(await countDropped('burst'), 0);
+});
+
+test('beyond the rate, the events received and those reported as dropped add up to those sent', async () => {
+  const host = await echo('flood');
+  await publishPlainly(host, orders(1000));
+  const received = await host.receive(600);
+  const dropped = await eventually('every event to be accounted for', async () => {
+    const { waiting } = await admin('GET /services/flood/subscription');
+    const reported = await countDropped('flood');
+    return received.length + waiting + reported === 1000 && reported;
+  });
+  const { text } = await admin('GET /health');
+  assert.match(text, /publishes from flood.*raise EVENTS_PER_MINUTE/u);
+  const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
+  const metrics = await (await fetch(`${stack.api.url}/metrics`, { headers })).text();
+  assert.match(
+    metrics,
+    new RegExp(`flow_dropped_total\\{flow="publish",about="flood".*\\} ${dropped}\n`, 'u'),
+  );
+});
+
+test('a refused event counts as dropped only if its sender was not told', async () => {
+  const host = await echo('sloppy');
+  const bad = ['{not JSON', '[]', '{"id":"a","type":"other"}', '{"id":"b","type":"order","data":{}}'];
+  await using nats = await host.login();
+  for (const message of bad) {
+    const answer = await nats.request('colonnade.publish.v1.sloppy', message, { timeout: 60_000 });
+    assert.match(answer.string(), /"error":\{"code":4\d\d/u);
+  }
+  await publishPlainly(host, [...bad, ...orders(1)]);
+  await host.receive(1);
+  await eventually('four drops', async () => (await countDropped('sloppy')) === 4);
+});
