@@ -45,7 +45,8 @@ function rowsOf(register: Register): string[][] {
     (...args: A): R => {
       const [name, help, labels] = args;
       rows.push([code(`colonnade_${name}`), kind, labels.map(code).join(', '), help.replace(/\.?$/u, '')]);
-      return make(...args);
+      // `createMetrics` has already registered the metrics of flows.
+      return name.startsWith('flow_') ? (undefined as R) : make(...args);
     };
   const metrics = {
     ...real,
