@@ -1,0 +1,79 @@
+// Installs hosts with an earlier release, and upgrades them to this version.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import https from 'node:https';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { installRelease } from '../upgrade/release.ts';
+import type { Site } from './site.ts';
+
+/** Writes `colonnade.yaml` without the span collector's settings. */
+export const describeAs = (site: Site, changes: object = {}): Promise<void> =>
+  site.describeAs({ settings: {}, ...changes });
+
+/** Installs a release with its own CLI, adds a master and a secret, and points `colonnade.yaml` at this version. */
+export async function installWith(commit: string, site: Site): Promise<void> {
+  const release = await installRelease(commit);
+  await describeAs(site, { release: 'last.tar.gz' });
+  await site.operator.run(`last() { '${process.execPath}' '${release}/lib/colonnade.cjs' "$@"; }
+export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'
+'${process.execPath}' '${release}/scripts/release.ts' --archive last.tar.gz
+last deploy apply; . ./cli.env; last deploy master salt-east
+printf first | last pillar create password --root --secret`);
+  await site.untilSaltGets('first');
+  await describeAs(site);
+}
+
+/** Adds the tests that upgrade a site after `installWith`. */
+export function testUpgrade(getSite: () => Site): void {
+  test('the package upgrades them while the API keeps responding', (t) => upgradeUnderLoad(getSite(), t));
+
+  test('the master keeps its bridge key when its configuration is regenerated', async () => {
+    const site = getSite();
+    const { operator } = site;
+    const readKey = () => operator.run('grep bridge_key secrets/masters/salt-east/colonnade.conf');
+    const key = await readKey();
+    await operator.run('colonnade deploy master salt-east');
+    assert.equal(await readKey(), key);
+    await site.untilSaltGets('first');
+    await site.untilRuns('colonnade doctor');
+  });
+}
+
+async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
+  const { operator } = site;
+  const [a, b] = site.hosts.all;
+  const earlier = await listRunningCode(site);
+  const [ca, token] = await Promise.all(
+    ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
+  );
+  const upgrade = operator.run('colonnade deploy apply 2>&1');
+  const statuses: (number | string)[] = [];
+  while (!(await Promise.race([upgrade, sleep(200)]))) {
+    const request = https.get(`https://${b.address}:8443/masters`, {
+      ca,
+      headers: { authorization: `Bearer ${token?.trim()}` },
+    });
+    const answered = once(request, 'response').then(([response]) => response.resume().statusCode);
+    statuses.push(await answered.catch(({ code }) => code));
+  }
+  const failed = statuses.filter((status) => status !== 200);
+  t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
+  assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
+  assert.equal(await a.sh('grep -rl colonnade/runtime /etc/colonnade; ls /opt/colonnade/runtime; true'), '');
+  const current = await listRunningCode(site);
+  assert.deepEqual([earlier.size, current.size], [1, 1]);
+  assert.notDeepEqual(current, earlier);
+  await site.untilSaltGets('first');
+  // NATS and the proxies restart once if their settings have changed.
+  assert.match(failed.join(' '), /^(?:(?:503|ECONNREFUSED|ECONNRESET) ?)*$/u);
+  assert.ok(failed.length < statuses.length / 10);
+}
+
+/** Returns the folders that the services on all hosts run from. */
+async function listRunningCode({ hosts }: Site): Promise<Set<string>> {
+  const list = "for pid in $(pgrep -f 'node [l]ib/'); do readlink /proc/$pid/cwd; done";
+  const folders = await Promise.all(hosts.all.map((host) => host.sh(list)));
+  return new Set(folders.join('').match(/^.+$/gmu));
+}
