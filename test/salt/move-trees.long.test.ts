@@ -9,7 +9,7 @@ import { copyLibrary } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
 import { stackForTests } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, RELEASES } from '../upgrade/release.ts';
+import { RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
@@ -31,8 +31,8 @@ test('exported trees are right for new minions and compatible with earlier expor
   }
   await copyLibrary(folder.path);
   const releases = {
-    '0.2': isSoakTest ? await installRelease(RELEASES['0.2']) : null,
-    '0.3': await installRelease(RELEASES['0.3']),
+    '0.2': isSoakTest ? await unpackRelease(RELEASES['0.2']) : null,
+    '0.3': await unpackRelease(RELEASES['0.3']),
   };
   const python = await ensureVenv(
     'salt-3008',

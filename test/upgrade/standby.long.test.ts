@@ -4,19 +4,14 @@ import { test } from 'node:test';
 import { PATIENT, prepareHosts } from '../../services/hook-runner/test/hosts.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { installRelease, RELEASES } from './release.ts';
+import { installRelease, LAST_RELEASE, RELEASES } from './release.ts';
 
 const STANDBY = { HOOKS_FAILOVER: 'standby' };
 const FIRST = { HOOKS_FAILOVER: 'first' };
 
-async function prepare() {
-  const release = path.join(await installRelease(RELEASES['0.3']), 'services/hook-runner/src/main.ts');
-  return { release, hosts: await prepareHosts(new Map([['served-0', 'first']])) };
-}
-
-test('a standby never leads alongside hook-runner 0.3, follows it after the upgrade, and rolling back works', async () => {
-  const { release, hosts } = await prepare();
-  await using _hosts = hosts;
+async function prepare(commit: string) {
+  const release = path.join(await installRelease(commit), 'services/hook-runner/src/main.ts');
+  const hosts = await prepareHosts(new Map([['served-0', 'first']]));
   await hosts.hook('key-changed', '10', 'exit 0');
   const runHook = async (total: number) => {
     await hosts.publish('key.activated', `/keys/${total}`, { kid: 'k' });
@@ -26,42 +21,75 @@ test('a standby never leads alongside hook-runner 0.3, follows it after the upgr
       PATIENT,
     );
   };
-  const untilFollowed = (value: string) =>
+  const untilFollowed = (value: string, host = 'b') =>
     waitFor(
       `the standby to have ${value}`,
-      async () => (await hosts.onDisk('b', 'served-0')) === value,
+      async () => (await hosts.onDisk(host, 'served-0')) === value,
       PATIENT,
     );
+  return { release, hosts, runHook, untilFollowed };
+}
 
-  // The standby starts first, so only its setting keeps it from leading.
-  const standby = await hosts.start(hosts.envOf('b', STANDBY));
-  const old = await hosts.startProcess('a', {}, release);
+test('the last release and this version follow each other, and hand over the lease in both directions', async () => {
+  const { release, hosts, runHook, untilFollowed } = await prepare(LAST_RELEASE);
+  await using _hosts = hosts;
+  const old = await hosts.startProcess('a', FIRST, release);
   await hosts.change();
   await runHook(1);
-  await hosts.untilRoles({ a: 'released', b: 'unfit' });
-  await old[Symbol.asyncDispose]();
-
-  const upgraded = await hosts.start(hosts.envOf('a', FIRST));
+  const upgraded = await hosts.start(hosts.envOf('b', STANDBY));
   await untilFollowed('first');
   await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  await runHook(2);
-  await standby[Symbol.asyncDispose]();
-  await upgraded[Symbol.asyncDispose]();
 
-  const back = await hosts.startProcess('a', {}, release);
-  await runHook(3);
+  await old.kill('SIGTERM');
+  await hosts.untilRoles({ b: 'leader' });
   assert.equal(await hosts.served('served-0'), 'first');
+  await runHook(2);
   await hosts.change({ 'served-0': 'second' });
-  await back[Symbol.asyncDispose]();
+  await old.restart();
+  await untilFollowed('second', 'a');
+  await hosts.untilRoles({ a: 'standby', b: 'leader' });
 
-  await hosts.start(hosts.envOf('a', FIRST));
-  await hosts.start(hosts.envOf('b', STANDBY));
-  await untilFollowed('second');
-  await runHook(4);
+  await upgraded[Symbol.asyncDispose]();
+  await hosts.untilRoles({ a: 'leader' });
+  assert.equal(await hosts.served('served-0'), 'second');
+  await runHook(3);
 });
 
+soakTest(
+  'a standby never leads alongside hook-runner 0.3, follows it after the upgrade, and rolling back works',
+  async () => {
+    const { release, hosts, runHook, untilFollowed } = await prepare(RELEASES['0.3']);
+    await using _hosts = hosts;
+    // The standby starts first, so only its setting keeps it from leading.
+    const standby = await hosts.start(hosts.envOf('b', STANDBY));
+    const old = await hosts.startProcess('a', {}, release);
+    await hosts.change();
+    await runHook(1);
+    await hosts.untilRoles({ a: 'released', b: 'unfit' });
+    await old[Symbol.asyncDispose]();
+
+    const upgraded = await hosts.start(hosts.envOf('a', FIRST));
+    await untilFollowed('first');
+    await hosts.untilRoles({ a: 'leader', b: 'standby' });
+    await runHook(2);
+    await standby[Symbol.asyncDispose]();
+    await upgraded[Symbol.asyncDispose]();
+
+    const back = await hosts.startProcess('a', {}, release);
+    await runHook(3);
+    assert.equal(await hosts.served('served-0'), 'first');
+    await hosts.change({ 'served-0': 'second' });
+    await back[Symbol.asyncDispose]();
+
+    await hosts.start(hosts.envOf('a', FIRST));
+    await hosts.start(hosts.envOf('b', STANDBY));
+    await untilFollowed('second');
+    await runHook(4);
+  },
+);
+
 soakTest('a standby that was left running after a downgrade does not lead', async () => {
-  const { release, hosts } = await prepare();
+  const { release, hosts } = await prepare(RELEASES['0.3']);
   await using _hosts = hosts;
   const upgraded = await hosts.start(hosts.envOf('a', FIRST));
   await hosts.start(hosts.envOf('b', STANDBY));

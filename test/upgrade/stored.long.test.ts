@@ -9,9 +9,9 @@ import { startAsUser } from '../newcomer/start-as-user.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, LAST_RELEASE } from './release.ts';
+import { installRelease, RELEASES } from './release.ts';
 
-const released = path.join(await installRelease(LAST_RELEASE), 'lib/colonnade.cjs');
+const released = path.join(await installRelease(RELEASES['0.3']), 'lib/colonnade.cjs');
 
 /** Shell functions: `old` is the released CLI, `as_lead` runs a command with an API token, and `as_ann` with the approver's sign-in. */
 const PRELUDE = `old() { '${process.execPath}' '${released}' "$@"; }
@@ -56,7 +56,7 @@ as_lead ${cli} ca list --json | jq -c '.items[] | [.name, .bundle]'
 ${cli} schema list --json | jq -c '.items[].schema'
 ${cli} protection list --json | jq -c '.items[] | [.name, .approvers]'`;
 
-describe(`a data folder of ${LAST_RELEASE}`, {
+describe(`a data folder of ${RELEASES['0.3']}`, {
   skip: await skipWithout('nats', 'redis'),
   timeout: 900_000,
 }, () => {

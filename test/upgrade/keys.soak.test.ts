@@ -1,0 +1,4 @@
+import { testKeys } from './keys.ts';
+import { RELEASES } from './release.ts';
+
+testKeys(RELEASES['0.3']);

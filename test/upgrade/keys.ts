@@ -1,0 +1,60 @@
+// This release must be able to decrypt everything that earlier releases encrypted.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import type * as Contracts from '@colonnade/contracts';
+import type * as Seals from '@colonnade/contracts/bridge-seal';
+import * as deploy from '../../packages/deploy/src/index.ts';
+import { openRootKey } from '../../packages/deploy/src/root-key/keys.ts';
+import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
+import { makeRecoveryKey, shIn, skipWithoutPrograms } from '../support/protectors.ts';
+import { tempDir } from '../support/temp.ts';
+import { installRelease } from './release.ts';
+
+export function testKeys(commit: string): void {
+  const importReleased = async <Module>(file: string): Promise<Module> =>
+    import(path.join(await installRelease(commit), 'packages', file));
+
+  test(`a merger answers a sealed request from ${commit}, with a key file of that release`, async () => {
+    await using dir = await tempDir('bridge-key');
+    const contracts = await importReleased<typeof Contracts>('contracts/src/index.ts');
+    const released = await importReleased<typeof Seals>('contracts/src/bridge-seal.ts');
+    const [file, privateKey] = [path.join(dir.path, 'bridge-key'), contracts.createBridgeKey()];
+    await writeFile(file, privateKey, { mode: 0o600 });
+    const sender = await released.setUpSender(contracts.publicBridgeKey(privateKey, file), 'east');
+    const request = released.sealRequest(sender, 'the request');
+
+    const open = createSealOpener({ keys: readBridgeKeys([file]), requireSealed: true, onPlain() {} });
+    const { json, seal = assert.fail() } = await open('east', request);
+    assert.equal(String(json), 'the request');
+    assert.equal(String(released.openReply(sender, request, seal('the reply'))), 'the reply');
+  });
+
+  test(`a root key that ${commit} protected opens with the protector and with the recovery key`, {
+    skip: skipWithoutPrograms('age'),
+  }, async (t) => {
+    await using dir = await tempDir('root-key');
+    const [file, recovery] = [path.join(dir.path, 'colonnade.yaml'), path.join(dir.path, 'recovery')];
+    const open = (version: typeof deploy, recoveryKey?: string) =>
+      version.openInstallation(file, {
+        version: '1',
+        signal: t.signal,
+        say() {},
+        createSecrets: true,
+        recoveryKey,
+      });
+    const released = await importReleased<typeof deploy>('deploy/src/index.ts');
+    const wrap = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
+    const root_key = { recovery: [await makeRecoveryKey(recovery)], wrap, unwrap: `${wrap} -d` };
+    await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i' }));
+    const key = open(released).secrets.rootKey();
+    await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i', root_key }));
+    released.writeFiles(open(released, recovery), path.join(dir.path, 'released'));
+    released.deletePlainKeys(open(released));
+    await shIn(dir.path, '[ ! -e secrets/root-key ]');
+
+    assert.equal(openRootKey(open(deploy), 'root-key'), key);
+    assert.equal(openRootKey(open(deploy, recovery), 'root-key'), key);
+  });
+}
