@@ -1,5 +1,5 @@
 export { fitEvent, type Item, type SizeLimits, splitLists } from './batch.ts';
 export { createThrottle } from './pace.ts';
 export { createReloadingPoster, type ReloadingPoster } from './reloading-poster.ts';
-export { type SendOptions, sendList } from './send.ts';
+export { createListSender, type SendList, type SendOptions } from './send.ts';
 export { truncateEvent } from './truncate.ts';

@@ -8,6 +8,12 @@ import type { Answer } from './post.ts';
 /** The result of sending a list. Every event was delivered, except for those that the webhook permanently rejected. */
 export type Sent<T extends Item> = { refused: { item: T; status: number }[] };
 
+/**
+ * Sends a list until it is delivered. A rejected list is split in half repeatedly to isolate the offending events.
+ * @throws ColonnadeError `unavailable` if the signal aborts first
+ */
+export type SendList = <T extends Item>(items: readonly T[], signal: AbortSignal) => Promise<Sent<T>>;
+
 export type SendOptions = {
   post: (body: Uint8Array) => Promise<Answer>;
   throttle: Throttle;
@@ -17,55 +23,91 @@ export type SendOptions = {
   onSuccess: () => void;
 };
 
+/** A final status, or a failure that a retry may overcome. */
+type Attempt = { status: number } | { error: ColonnadeError; retryAfterMs?: number | undefined };
+
 /**
- * These statuses reject the body itself, so a retry cannot succeed. Any other failure may be fixed on the receiver's
- * side.
+ * These statuses usually blame the body. But nginx also answers 400 to an expired client certificate, and Go's servers
+ * to plain HTTP on a TLS port.
  */
 const REFUSED: ReadonlySet<number> = new Set([400, 413, 422]);
 
+const isRefused = (attempt: Attempt): attempt is { status: number } =>
+  'status' in attempt && REFUSED.has(attempt.status);
+
+/** Creates the function that sends lists to one webhook, one list at a time. */
+export function createListSender(options: SendOptions): SendList {
+  let lastDelivered: Item | undefined;
+  const send = async <T extends Item>(
+    items: readonly T[],
+    neighbor: Item | undefined,
+    signal: AbortSignal,
+  ): Promise<Sent<T>> => {
+    const [only] = items.length === 1 ? items : [];
+    const attempt = () =>
+      only === undefined
+        ? postOnce(items, options, signal)
+        : postAlone(only, lastDelivered ?? neighbor, options, signal);
+    const status = await retryUntilAnswered(attempt, options, signal);
+    if (!REFUSED.has(status)) {
+      lastDelivered = items.at(-1);
+      return { refused: [] };
+    }
+    if (only !== undefined) return { refused: [{ item: only, status }] };
+    const middle = Math.ceil(items.length / 2);
+    const first = await send(items.slice(0, middle), neighbor ?? items.at(-1), signal);
+    const second = await send(items.slice(middle), neighbor, signal);
+    return { refused: [...first.refused, ...second.refused] };
+  };
+  return async (items, signal) => (items.length === 0 ? { refused: [] } : send(items, undefined, signal));
+}
+
 /**
- * Sends a list until it is delivered. A rejected list is split in half repeatedly to isolate the offending events.
- * @throws ColonnadeError `unavailable` if the signal aborts first
+ * Posts one event, and accepts its rejection only if the webhook takes something else and then rejects it again.
+ * @param other an event to try if the webhook rejects an empty list, as a strict one may. It then arrives twice.
  */
-export async function sendList<T extends Item>(
-  items: readonly T[],
+async function postAlone(
+  item: Item,
+  other: Item | undefined,
   options: SendOptions,
   signal: AbortSignal,
-): Promise<Sent<T>> {
-  const status = await sendUntilAnswered(eventListBody(items), options, signal);
-  if (!REFUSED.has(status)) return { refused: [] };
-  const [only] = items;
-  if (items.length === 1 && only !== undefined) return { refused: [{ item: only, status }] };
-  const middle = Math.ceil(items.length / 2);
-  const first = await sendList(items.slice(0, middle), options, signal);
-  const second = await sendList(items.slice(middle), options, signal);
-  return { refused: [...first.refused, ...second.refused] };
+): Promise<Attempt> {
+  const first = await postOnce([item], options, signal);
+  if (!isRefused(first)) return first;
+  for (const probe of other === undefined ? [[]] : [[], [other]]) {
+    const probed = await postOnce(probe, options, signal);
+    if ('status' in probed && !isRefused(probed)) return await postOnce([item], options, signal);
+  }
+  const message = `the webhook answered ${first.status}, and accepts no other request either; check its address and the credentials`;
+  return { error: new ColonnadeError('unavailable', message) };
+}
+
+async function postOnce(items: readonly Item[], options: SendOptions, signal: AbortSignal): Promise<Attempt> {
+  await options.throttle.accept(signal);
+  const answer = await options
+    .post(eventListBody(items))
+    .catch((thrown: unknown) => toColonnadeError(thrown));
+  options.onAnswer(answer instanceof ColonnadeError ? 'none' : String(answer.status));
+  if (answer instanceof ColonnadeError) return { error: answer };
+  const { status, retryAfterMs } = answer;
+  if ((status >= 200 && status < 300) || REFUSED.has(status)) return { status };
+  return { error: new ColonnadeError('unavailable', `the webhook answered ${status}`), retryAfterMs };
 }
 
 /** @returns the final status, which is either a success or a rejection of the body */
-async function sendUntilAnswered(
-  body: Uint8Array,
+async function retryUntilAnswered(
+  attempt: () => Promise<Attempt>,
   options: SendOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  for (let attempt = 1; ; attempt += 1) {
-    await options.throttle.accept(signal);
-    const answer = await options.post(body).catch((thrown: unknown) => toColonnadeError(thrown));
-    options.onAnswer(answer instanceof ColonnadeError ? 'none' : String(answer.status));
-    if (!(answer instanceof ColonnadeError)) {
-      if (answer.status >= 200 && answer.status < 300) {
-        options.onSuccess();
-        return answer.status;
-      }
-      if (REFUSED.has(answer.status)) return answer.status;
+  for (let count = 1; ; count += 1) {
+    const result = await attempt();
+    if ('status' in result) {
+      if (!REFUSED.has(result.status)) options.onSuccess();
+      return result.status;
     }
-    const error =
-      answer instanceof ColonnadeError
-        ? answer
-        : new ColonnadeError('unavailable', `the webhook answered ${answer.status}`);
-    options.onFailure(error, attempt);
-    const retryAfterMs = answer instanceof ColonnadeError ? undefined : answer.retryAfterMs;
-    await pause(retryPauseMs(options.initialBackoffMs, attempt, retryAfterMs), signal);
-    if (signal.aborted) throw error;
+    options.onFailure(result.error, count);
+    await pause(retryPauseMs(options.initialBackoffMs, count, result.retryAfterMs), signal);
+    if (signal.aborted) throw result.error;
   }
 }

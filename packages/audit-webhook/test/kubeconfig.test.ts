@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import { createServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
@@ -130,12 +130,26 @@ describe('a kubeconfig file', () => {
     };
     assert.equal(await tokenNow(), 'Bearer old');
     await writeFile(file, (await readFile(file, 'utf8')).replace('old', 'new'));
-    poster.reload();
     assert.equal(await tokenNow(), 'Bearer new');
     await writeFile(file, 'clusters: [');
-    poster.reload();
+    assert.equal(await tokenNow(), 'Bearer new');
     assert.equal(await tokenNow(), 'Bearer new');
     assert.equal(faults.length, 1);
+  });
+
+  test('has its renewed client certificate used while the old one still works', async () => {
+    const [current, next] = [await authority.issue('current'), await authority.issue('next')];
+    const user = { 'client-certificate': current.certFile, 'client-key': current.keyFile };
+    using poster = createReloadingPoster(await writeKubeconfig(dir.path, withCa(), user), () => {});
+    const nameNow = async () => {
+      await poster.post(Buffer.from('{}'));
+      return seen.at(-1)?.name;
+    };
+    assert.equal(await nameNow(), 'current');
+    await copyFile(next.certFile, current.certFile);
+    assert.equal(await nameNow(), 'current', 'the key has not been replaced yet');
+    await copyFile(next.keyFile, current.keyFile);
+    assert.equal(await nameNow(), 'next');
   });
 
   const text = async (cluster: object, user: object = {}) =>

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { auditWebhookConsumer } from '@colonnade/contracts';
@@ -82,6 +82,20 @@ describe('the webhook', () => {
       assert.ok(left < 0);
     });
   }
+
+  test('that rejects an old token with 400 gets every record once the file has the new one', async () => {
+    await using webhook = await startWebhook((_ids, response, request) => {
+      if (request.headers.authorization !== 'Bearer renewed') response.writeHead(400).end();
+    });
+    const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 'expired' });
+    const wanted = await publishMany(sink.publisher, 'renewal', 20);
+    await using _running = await run(webhook, { AUDIT_WEBHOOK_CONFIG_FILE: config });
+    await waitFor('many rejections', () => webhook.lists.length >= 15);
+    await writeFile(config, (await readFile(config, 'utf8')).replace('expired', 'renewed'));
+    await waitFor('all', () => new Set(webhook.ids()).size >= wanted.length);
+    assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
+    assert.deepEqual(await sink.deadLetters(), []);
+  });
 
   test('that returns a huge response body still counts as having received the records', async () => {
     await using webhook = await startWebhook((_ids, response) => {

@@ -10,10 +10,11 @@ import {
   readRawLines,
 } from '@colonnade/audit-log';
 import {
+  createListSender,
   createReloadingPoster,
   createThrottle,
   type ReloadingPoster,
-  sendList,
+  type SendList,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
@@ -156,6 +157,7 @@ async function removeLoggedEvents(job: Import, options: FindOptions): Promise<vo
  */
 async function addMissing(job: Import, poster: ReloadingPoster | undefined, shown: number) {
   const found = { rows: [] as Row[], missing_from: null as string | null, missing_to: null as string | null };
+  const sendList = poster && createSender(job, poster);
   let done = 0;
   for await (const list of missingLists(job)) {
     for (const row of list.map(rowOf)) {
@@ -163,7 +165,9 @@ async function addMissing(job: Import, poster: ReloadingPoster | undefined, show
       if (found.missing_from === null || row.time < found.missing_from) found.missing_from = row.time;
       if (found.missing_to === null || row.time > found.missing_to) found.missing_to = row.time;
     }
-    if (poster !== undefined) await send(job, poster, list);
+    const sent = await sendList?.(list, job.signal);
+    for (const { item, status } of sent?.refused ?? [])
+      job.note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
     done += list.length;
     job.say(`${done} of ${job.missing.size} missing events`);
   }
@@ -188,11 +192,7 @@ async function* missingLists({ files, missing, signal }: Import): AsyncGenerator
   if (list.length > 0) yield list;
 }
 
-async function send(
-  { signal, note }: Import,
-  poster: ReloadingPoster,
-  list: readonly LoggedEvent[],
-): Promise<void> {
+function createSender({ note }: Import, poster: ReloadingPoster): SendList {
   const onFailure = ({ message }: ColonnadeError, attempt: number) => {
     if (attempt >= TRIES)
       throw new ColonnadeError(
@@ -202,13 +202,7 @@ async function send(
     note(`try ${attempt}: ${message}`);
   };
   const pace = { throttle: createThrottle(100, 100), initialBackoffMs: 500 };
-  const { refused } = await sendList(
-    list,
-    { ...pace, post: poster.post, onFailure, onAnswer() {}, onSuccess() {} },
-    signal,
-  );
-  for (const { item, status } of refused)
-    note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
+  return createListSender({ ...pace, post: poster.post, onFailure, onAnswer() {}, onSuccess() {} });
 }
 
 /**

@@ -7,12 +7,12 @@ import {
   type Skipped,
 } from '@colonnade/audit-log';
 import {
+  createListSender,
   createReloadingPoster,
   createThrottle,
   fitEvent,
   type Item,
   type SizeLimits,
-  sendList,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
@@ -73,7 +73,7 @@ export const auditReplay = defineCommand({
     using progress = createProgress();
     const counts = { matching: 0, filtered: 0, sent: 0, refused: 0, too_large: 0 };
     const result = { ...counts, last: null as string | null };
-    const send = {
+    const sendList = createListSender({
       post: poster.post,
       throttle: createThrottle(countOf('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
@@ -81,10 +81,9 @@ export const auditReplay = defineCommand({
       onSuccess: () => {},
       onFailure: (error: ColonnadeError, attempt: number) => {
         out.note(`try ${attempt}: ${error.message}`);
-        poster.reload();
         if (attempt >= tries) giveUp.abort();
       },
-    };
+    });
     const filter = await readFilter(options.policy ?? (env.AUDIT_WEBHOOK_POLICY_FILE || undefined), out.note);
     let skipped = false;
     const onSkipped = (what: Skipped) => {
@@ -95,7 +94,7 @@ export const auditReplay = defineCommand({
     for await (const list of lists(logPath(options, env), chosen, limits, result)) {
       signal.throwIfAborted();
       if (options['dry-run']) continue;
-      const sent = await sendList(list, send, stop).catch((thrown: unknown) => {
+      const sent = await sendList(list, stop).catch((thrown: unknown) => {
         signal.throwIfAborted();
         const last = `the last record sent was ${result.last}: pass its time to --since to continue`;
         const why = thrown instanceof Error ? thrown.message : String(thrown);

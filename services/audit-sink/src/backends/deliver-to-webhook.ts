@@ -1,12 +1,5 @@
 import { applyFilter, type EventFilter, readMessage } from '@colonnade/audit-log';
-import {
-  fitEvent,
-  type Item,
-  type SendOptions,
-  type SizeLimits,
-  sendList,
-  splitLists,
-} from '@colonnade/audit-webhook';
+import { fitEvent, type Item, type SendList, type SizeLimits, splitLists } from '@colonnade/audit-webhook';
 import { type Delivery, DONE, type Verdict } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { PublishDeadLetter } from '../dead-letters.ts';
@@ -17,7 +10,7 @@ export type DeliverOptions = {
   filter?: EventFilter | undefined;
 };
 
-type Deps = { publishDeadLetter: PublishDeadLetter; send: SendOptions; telemetry: Telemetry };
+type Deps = { publishDeadLetter: PublishDeadLetter; sendList: SendList; telemetry: Telemetry };
 
 /** An event, with its message and its index in that message. */
 type MessageItem = Item & { delivery: Delivery; index: number };
@@ -51,7 +44,7 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
     const items = batch.flatMap((delivery) => prepare(delivery, options, lose, deps.telemetry));
     for (const { delivery } of items) stepOf(progress, delivery).open += 1;
     for (const list of splitLists(items, options.limits)) {
-      const sent = await sendList(list, deps.send, signal).catch(() => undefined);
+      const sent = await deps.sendList(list, signal).catch(() => undefined);
       if (sent === undefined) break;
       for (const { delivery } of list) stepOf(progress, delivery).open -= 1;
       for (const { item, status } of sent.refused) {

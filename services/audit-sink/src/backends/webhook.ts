@@ -1,4 +1,9 @@
-import { createThrottle, type ReloadingPoster, type SendOptions } from '@colonnade/audit-webhook';
+import {
+  createListSender,
+  createThrottle,
+  type ReloadingPoster,
+  type SendOptions,
+} from '@colonnade/audit-webhook';
 import { type Bus, type ConsumerState, type Delivery, DONE, type Verdict } from '@colonnade/bus';
 import { auditWebhookConsumer, LIMITS } from '@colonnade/contracts';
 import { createDeadLetterPublisher, createGapRecorder } from '../dead-letters.ts';
@@ -46,8 +51,8 @@ export function createWebhookBackend(
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   const recordGap = createGapRecorder(bus, NAME, telemetry);
   let skipping = new AbortController();
-  const send = createSendOptions(options, telemetry, () => skipping.signal);
-  const deliver = createDeliverer(options, { publishDeadLetter, send, telemetry });
+  const sendList = createListSender(createSendOptions(options, telemetry, () => skipping.signal));
+  const deliver = createDeliverer(options, { publishDeadLetter, sendList, telemetry });
   let stream: string | undefined;
   let skipSeq = 0;
   let ackedSeq = 0;
@@ -127,8 +132,6 @@ function createSendOptions(
     initialBackoffMs: options.initialBackoffMs,
     onAnswer: telemetry.webhookAnswered,
     onFailure(error, attempt) {
-      // The certificate, the token or the address may have been replaced.
-      options.poster.reload();
       if (failing) return telemetry.batchFailed(NAME, error, attempt);
       failing = true;
       telemetry.backendFailing(NAME, error);

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { createListSender } from './send.ts';
+
+/** Decides the status of a request from its events and its number, which starts at 1. */
+type Receiver = (ids: readonly string[], request: number) => number;
+
+const MOST_FAILURES = 50;
+
+function connect(receive: Receiver) {
+  const delivered: string[] = [];
+  const failures: string[] = [];
+  const giveUp = new AbortController();
+  let requests = 0;
+  const sendList = createListSender({
+    async post(body) {
+      const ids: string[] = JSON.parse(Buffer.from(body).toString()).items;
+      requests += 1;
+      const status = receive(ids, requests);
+      if (status === 200) delivered.push(...ids);
+      return { status, retryAfterMs: undefined };
+    },
+    throttle: { accept: async () => {} },
+    initialBackoffMs: 0,
+    onAnswer() {},
+    onSuccess() {},
+    onFailure({ message }, attempt) {
+      failures.push(message);
+      if (attempt >= MOST_FAILURES) giveUp.abort();
+    },
+  });
+  /** @returns the events that were permanently rejected */
+  const send = async (...ids: string[]) => {
+    const items = ids.map((id) => ({ id, bytes: Buffer.from(JSON.stringify(id)) }));
+    return (await sendList(items, giveUp.signal)).refused.map(({ item }) => item.id);
+  };
+  return { send, delivered, failures };
+}
+
+describe('a webhook that rejects every request', () => {
+  for (const status of [400, 413, 422]) {
+    test(`with ${status} is failing, and no event is given up`, async () => {
+      const { send, failures } = connect(() => status);
+      await assert.rejects(send('a', 'b', 'c'), {
+        code: 'unavailable',
+        message: /accepts no other request/u,
+      });
+      assert.equal(failures.length, MOST_FAILURES);
+    });
+  }
+
+  test('gets every event, whenever it recovers', async () => {
+    for (let last = 1; last <= 20; last += 1) {
+      const { send, delivered } = connect((_ids, request) => (request <= last ? 400 : 200));
+      assert.deepEqual(await send('a', 'b', 'c', 'd'), [], `after ${last} requests`);
+      assert.deepEqual(new Set(delivered), new Set('abcd'));
+    }
+  });
+});
+
+describe('a webhook that rejects one event', () => {
+  test('gets the others once and in order, and is not failing', async () => {
+    const { send, delivered, failures } = connect((ids) => (ids.includes('bad') ? 400 : 200));
+    assert.deepEqual(await send('bad', 'a', 'b'), ['bad']);
+    assert.deepEqual(await send('bad'), ['bad']);
+    assert.deepEqual([delivered, failures], [['a', 'b'], []]);
+  });
+
+  test('is not blocked by it, even if it also rejects an empty list', async () => {
+    const { send, delivered } = connect((ids) => (ids.length === 0 || ids.includes('bad') ? 422 : 200));
+    assert.deepEqual(await send('bad', 'a', 'b'), ['bad']);
+    assert.deepEqual(await send('bad'), ['bad']);
+    assert.deepEqual(new Set(delivered), new Set('ab'));
+  });
+});
