@@ -9,12 +9,14 @@ import { ensureBundle } from './bootstrap/bundle.mjs';
 
 const root = path.dirname(import.meta.dirname);
 const ARCHIVE = `dist/colonnade-${manifest.version}.tar.gz`;
-const USAGE = `npm run release [-- [--archive FILE] [--runtimes] | --folder DIR]
+const USAGE = `npm run release [-- [--archive FILE] [--runtimes] | --folder DIR | --check]
 
   --archive FILE   write the release to this file (default: ${ARCHIVE}),
                    with its bill of materials and SHA256SUMS alongside
   --runtimes       also write Node.js and nats-server for x64 and arm64 hosts (needs Go)
-  --folder DIR     write it into a new folder, unpacked`;
+  --folder DIR     write it into a new folder, unpacked
+  --check          write nothing, but list the test files that have not passed since the version
+                   was raised, and fail if there are any`;
 
 async function prepare() {
   const { program } = await ensureBundle();
@@ -45,20 +47,37 @@ async function writeArchive(file: string, withRuntimes = false): Promise<void> {
   await writeChecksums(path.dirname(file), [path.basename(file), path.basename(bill), ...runtimes]);
 }
 
+/** The check is imported on demand, because the container image is built without the tests. */
+async function check(): Promise<void> {
+  const { checkResults } = await import('./release/check-results.ts');
+  const { isComplete, lines } = await checkResults(root);
+  console.log(lines.join('\n'));
+  if (!isComplete) process.exitCode = 1;
+}
+
 try {
-  const { help, archive, folder, runtimes } = parseArgs({
+  const { values } = parseArgs({
     options: {
       help: { type: 'boolean' },
       archive: { type: 'string' },
       folder: { type: 'string' },
       runtimes: { type: 'boolean' },
+      check: { type: 'boolean' },
     },
-  }).values;
+  });
+  const { help, archive, folder, runtimes } = values;
   if (runtimes && folder !== undefined)
     throw new Error('--runtimes writes archives, so it cannot be used with --folder');
-  const target = path.resolve(folder ?? archive ?? path.join(root, ARCHIVE));
-  if (!help) await (folder === undefined ? writeArchive(target, runtimes) : writeFolder(target));
-  console.log(help ? USAGE : target);
+  if (help) console.log(USAGE);
+  else if (values.check) {
+    if (Object.keys(values).length > 1)
+      throw new Error('--check writes no release, so it takes no other option');
+    await check();
+  } else {
+    const target = path.resolve(folder ?? archive ?? path.join(root, ARCHIVE));
+    await (folder === undefined ? writeArchive(target, runtimes) : writeFolder(target));
+    console.log(target);
+  }
 } catch (thrown) {
   console.error((thrown as Error).message);
   process.exitCode = 1;

@@ -12,6 +12,7 @@ import { checkOpenApi } from './checks/openapi.ts';
 import { checkPackedLines } from './checks/packed-lines.ts';
 import { checkReadmes } from './checks/readmes.ts';
 import { checkReference } from './checks/reference.ts';
+import { checkTestsRun } from './checks/tests-run.ts';
 import { trackedFiles } from './checks/tracked-files.ts';
 import { LISTS } from './lists.ts';
 import { REFERENCE_PAGES } from './reference/pages.ts';
@@ -40,6 +41,7 @@ const checks: Check[] = [
     name: 'only the pipeline writes the estate',
     run: async () => checkEstateWrites(root, await trackedFiles(root)),
   },
+  { name: 'a script runs every test', run: async () => checkTestsRun(root, await trackedFiles(root)) },
   { name: 'no packed lines', run: async () => checkPackedLines(root, await trackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
   { name: 'no machine-specific paths', run: async () => checkMachinePaths(root, await trackedFiles(root)) },

@@ -1,19 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { relativeImports } from './relative-imports.ts';
 
 /** The source files of a package or service must have no import cycles, even type-only ones. */
 const ACYCLIC = /^(?:packages|services)\/[^/]+\/src\/.*(?<!\.test)\.ts$/u;
-const RELATIVE_IMPORT = /(?:\bfrom |\bimport\(?\s*)'(\.[^'\n]+)'/gu;
 
 /** Returns one line for each import cycle. */
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
   const imports = new Map<string, Set<string>>();
   for (const file of files.filter((one) => ACYCLIC.test(one))) {
-    const found = (await readFile(path.join(root, file), 'utf8')).matchAll(RELATIVE_IMPORT);
-    imports.set(
-      file,
-      new Set(Array.from(found, ([, name = '']) => path.posix.join(path.posix.dirname(file), name))),
-    );
+    imports.set(file, new Set(relativeImports(file, await readFile(path.join(root, file), 'utf8'))));
   }
   const cycles: string[] = [];
   const finished = new Set<string>();

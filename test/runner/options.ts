@@ -1,39 +1,87 @@
 import { parseArgs } from 'node:util';
 
-export const usage = `npm test [-- PATH ...]
-npm run test:long [-- PATH ...]
-npm run test:soak [-- PATH ...]
+export const usage = `npm test [-- OPTION ... PATH ...]
+npm run test:long [-- OPTION ... PATH ...]
+npm run test:soak [-- OPTION ... PATH ...]
 
   npm test           the everyday tests
   npm run test:long  the files named *.long.test.ts: clusters, outages, upgrades, browsers
   npm run test:soak  the files named *.soak.test.ts, all variations, and all generated cases, from a fresh seed
 
-  PATH    a test file, a folder, a part of a path or a glob. npm test -- PATH runs the long tests there too
-  --help  prints this
+  PATH              a test file, a folder, a part of a path or a glob. npm test -- PATH runs the long tests there too
+  --record          saves each file's result in test/results.jsonl. The soak run always does
+  --resume          records, and leaves out the files that have passed on exactly this code
+  --missing         records, and leaves out the files that have passed since the version was raised
+  --budget MINUTES  starts only the files that should end within this time, and exits with 2 if any are left
+  --shard N/COUNT   runs one of COUNT parts, which take about the same time according to the committed results
+  --help            prints this
+
+Examples:
+  npm run test:soak -- --budget 60            an hour of the soak run
+  npm run test:soak -- --budget 60 --resume   the next hour
+  npm run test:long -- --shard 2/4 --record   the second of four parts
 
 The last line is "N passed, N failed".
 COLONNADE_REQUIRE_ALL=1 counts a skipped test as failed. COLONNADE_TEST_SEED=N repeats the cases of a run.
 `;
 
-export type Suite = 'everyday' | 'long' | 'soak';
+export const SUITES = ['everyday', 'long', 'soak'] as const;
+
+export type Suite = (typeof SUITES)[number];
+
+/** `index` starts at 1. */
+export type Shard = { index: number; count: number };
 
 export type RunOptions = {
   suite: Suite;
   /** The files, folders, partial paths or globs to run. An empty list runs everything. */
   paths: readonly string[];
+  record: boolean;
+  resume: boolean;
+  missing: boolean;
+  budgetSeconds: number;
+  shard: Shard;
 };
 
-/** @throws Error for an unknown option, with the usage */
+/** @throws Error for an unknown or invalid option, with the usage */
 export function readRunOptions(args: readonly string[]): RunOptions {
   try {
     const { values, positionals } = parseArgs({
       args: [...args],
-      options: { long: { type: 'boolean' }, soak: { type: 'boolean' } },
+      options: {
+        long: { type: 'boolean' },
+        soak: { type: 'boolean' },
+        record: { type: 'boolean' },
+        resume: { type: 'boolean' },
+        missing: { type: 'boolean' },
+        budget: { type: 'string', default: 'Infinity' },
+        shard: { type: 'string', default: '1/1' },
+      },
       allowPositionals: true,
     });
-    if (values.soak) return { suite: 'soak', paths: positionals };
-    return { suite: values.long ? 'long' : 'everyday', paths: positionals };
+    const { long, soak = false, record = false, resume = false, missing = false } = values;
+    const quicker = long ? 'long' : 'everyday';
+    return {
+      suite: soak ? 'soak' : quicker,
+      paths: positionals,
+      record: soak || record || resume || missing,
+      resume,
+      missing,
+      budgetSeconds: readBudget(values.budget),
+      shard: readShard(values.shard),
+    };
   } catch (cause) {
     throw new Error(`${(cause as Error).message}\n\n${usage}`);
   }
+}
+
+function readBudget(minutes: string): number {
+  if (Number(minutes) > 0) return Number(minutes) * 60;
+  throw new Error(`--budget must be a number of minutes, such as 60, but it is "${minutes}"`);
+}
+
+function readShard(text: string): Shard {
+  const [index = 0, count = 0] = /^(\d+)\/(\d+)$/u.exec(text)?.slice(1).map(Number) ?? [];
+  if (index >= 1 && index <= count) return { index, count };
+  throw new Error(`--shard must name one of several parts, such as 2/4, but it is "${text}"`);
 }

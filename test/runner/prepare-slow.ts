@@ -13,36 +13,48 @@ const goPrograms = [
 ] as const;
 
 /**
- * Builds the things that take minutes on a new machine in the background while the quick tests run: Kubernetes, the Go
+ * Builds the things that take minutes on a new machine in the background while other tests run: Kubernetes, the Go
  * reference programs and the Salt versions under test. A test that needs one sooner waits for the same build, and
  * reports any failure itself.
+ * @returns a function that says whether a file would have to wait for a build
  */
-export async function prepareSlow(root: string, files: readonly string[], report: Report): Promise<void> {
-  await Promise.all([
-    prepareKube(files, report),
-    prepareGo(root, files, report),
-    prepareSalt(root, files, report),
-  ]);
-}
-
-async function prepareKube(files: readonly string[], report: Report): Promise<void> {
-  if (!files.some((file) => file.includes('.kube.'))) return;
-  await findKube().catch((error: Error) => report(`no Kubernetes: ${error.message}`));
-}
-
-async function prepareGo(root: string, files: readonly string[], report: Report): Promise<void> {
-  if (skipWithoutGo() !== false) return;
-  for (const [tests, program] of goPrograms) {
-    if (!files.some((file) => file.startsWith(tests) && (isLong(file) || isSoak(file)))) continue;
-    await buildGo(path.join(root, program)).catch((error: Error) =>
-      report(`${program} could not be built: ${error.message}`),
+export function prepareSlow(
+  root: string,
+  files: readonly string[],
+  report: Report,
+): (file: string) => boolean {
+  const waiting = new Set<readonly string[]>();
+  const prepare = (needs: (file: string) => boolean, build: (users: string[]) => Promise<unknown>) => {
+    const users = files.filter(needs);
+    if (users.length === 0) return;
+    waiting.add(users);
+    void build(users).finally(() => waiting.delete(users));
+  };
+  prepare(
+    (file) => file.includes('.kube.'),
+    () => findKube().catch((error: Error) => report(`no Kubernetes: ${error.message}`)),
+  );
+  // One Go build at a time, because each of them uses every core.
+  let goBuilds: Promise<unknown> = Promise.resolve();
+  for (const [tests, program] of skipWithoutGo() === false ? goPrograms : []) {
+    prepare(
+      (file) => file.startsWith(tests) && (isLong(file) || isSoak(file)),
+      () => {
+        goBuilds = goBuilds
+          .then(() => buildGo(path.join(root, program)))
+          .catch((error: Error) => report(`${program} could not be built: ${error.message}`));
+        return goBuilds;
+      },
     );
   }
+  prepare(
+    (file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file),
+    (users) => prepareSalt(root, users, report),
+  );
+  return (file) => waiting.values().some((users) => users.includes(file));
 }
 
-async function prepareSalt(root: string, files: readonly string[], report: Report): Promise<void> {
-  const users = files.filter((file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file));
-  if (users.length === 0) return;
+async function prepareSalt(root: string, users: readonly string[], report: Report): Promise<void> {
   // Only the soak run tests older versions.
   const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {

@@ -5,6 +5,8 @@ import type { FileResult, Tally } from './tally.ts';
 const outputLines = 200;
 const summaryLines = 6;
 const slowestFiles = 10;
+/** A longer file loses too much when a run is killed, and makes shards uneven. */
+const longestFileMinutes = 15;
 
 /** Prints one line for a finished file. For a failed file, also prints each failure in full and the file's output. */
 export function printFile(result: FileResult, progress: string, requireAll: boolean): void {
@@ -32,7 +34,12 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
   const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
   console.log(`\n${tally.results.length} files in ${timesOf({ durationMs, processorMs })}`);
-  for (const { file, failures, skips } of tally.results) {
+  for (const { file, failures, skips, durationMs } of tally.results) {
+    if (durationMs > longestFileMinutes * 60_000) {
+      console.log(
+        `warning: ${file} took more than ${longestFileMinutes} minutes. Split it into smaller files.`,
+      );
+    }
     for (const { name, reason } of skips) {
       console.log(`${requireAll ? 'skipped, but required' : 'skipped'}: ${file}: ${name}: ${reason}`);
     }

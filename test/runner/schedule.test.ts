@@ -2,9 +2,20 @@ import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { runConcurrently } from './schedule.ts';
+import { type Forecast, runConcurrently } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
+const ALIKE: Forecast = { secondsOf: () => 1, waitsForBuild: () => false };
+
+async function startOrder(forecast: Partial<Forecast>): Promise<string[]> {
+  const started: string[] = [];
+  const run = async (file: string) => {
+    started.push(file);
+    await setImmediate();
+  };
+  await runConcurrently(FILES, run, new AbortController().signal, { ...ALIKE, ...forecast });
+  return started;
+}
 
 test('every file runs once, and the run ends only after the last of them', async () => {
   const ended: string[] = [];
@@ -12,7 +23,7 @@ test('every file runs once, and the run ends only after the last of them', async
     await setImmediate();
     ended.push(file);
   };
-  await runConcurrently(FILES, run, new AbortController().signal);
+  await runConcurrently(FILES, run, new AbortController().signal, ALIKE);
   assert.deepEqual(ended, FILES);
 });
 
@@ -23,6 +34,24 @@ test('no further file starts after a stop', async () => {
     started.push(file);
     stop.abort();
   };
-  await runConcurrently(FILES, run, stop.signal);
+  await runConcurrently(FILES, run, stop.signal, ALIKE);
   assert.deepEqual(started, FILES.slice(0, 1));
+});
+
+test('the longest files start first', async () => {
+  const secondsOf = (file: string) => FILES.indexOf(file) / FILES.length;
+  assert.deepEqual(await startOrder({ secondsOf }), FILES.toReversed());
+});
+
+test('a file that would wait for a build starts last', async () => {
+  assert.deepEqual(await startOrder({ waitsForBuild: (file) => file === FILES[0] }), [
+    ...FILES.slice(1),
+    FILES[0],
+  ]);
+});
+
+test('once each core has a heavy file, a light one starts next', async () => {
+  const cores = Math.max(2, availableParallelism());
+  const started = await startOrder({ secondsOf: (file) => (file === FILES.at(-1) ? 1 : 600) });
+  assert.equal(started[cores], FILES.at(-1));
 });

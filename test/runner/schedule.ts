@@ -9,28 +9,54 @@ const SPARE_CORES = 0.25;
 /** Cap the number of files, because those that are waiting now may all need the CPU later. */
 const MAX_FILES_PER_CORE = 3;
 
+/** Files that take this long tend to run a cluster. */
+const HEAVY_SECONDS = 120;
+
+export type Forecast = {
+  secondsOf: (file: string) => number;
+  waitsForBuild: (file: string) => boolean;
+};
+
 /**
- * Runs the files in order. The concurrency is the number of cores plus one, or higher while the machine has idle time.
+ * Runs the longest files first, so that the run does not end with idle cores waiting for one of them. While there is
+ * other work, a file is put off if it would wait for a build, or if each core already has a heavy file. The concurrency
+ * is the number of cores plus one, or higher while the machine has idle time.
  */
 export async function runConcurrently(
   files: readonly string[],
   run: (file: string) => Promise<void>,
   stop: AbortSignal,
+  { secondsOf, waitsForBuild }: Forecast,
 ): Promise<void> {
   const cores = Math.max(2, availableParallelism());
-  const running = new Set<Promise<void>>();
-  for (const file of files) {
+  const queue = longestFirst(files, secondsOf);
+  const running = new Map<string, Promise<void>>();
+  const isHeavy = (file: string) => secondsOf(file) >= HEAVY_SECONDS;
+  const findSuitable = () => {
+    const hasRoom = [...running.keys()].filter(isHeavy).length < cores;
+    return queue.find((file) => (hasRoom || !isHeavy(file)) && !waitsForBuild(file));
+  };
+  while (queue.length > 0) {
     // The idle measurement restarts whenever a file ends, so it misses the pauses of short files. The extra file fills
     // those pauses.
     while (running.size > cores) {
-      const idleCores = await Promise.race([countIdleCores(), ...running]);
-      if ((idleCores ?? 0) >= SPARE_CORES && running.size < MAX_FILES_PER_CORE * cores) break;
+      const idleCores = await Promise.race([countIdleCores(), ...running.values()]);
+      if ((idleCores ?? 0) >= SPARE_CORES && running.size < MAX_FILES_PER_CORE * cores && findSuitable())
+        break;
     }
     if (stop.aborted) break;
-    const ended: Promise<void> = run(file).finally(() => running.delete(ended));
-    running.add(ended);
+    const file = findSuitable() ?? queue.find((one) => !waitsForBuild(one)) ?? (queue[0] as string);
+    queue.splice(queue.indexOf(file), 1);
+    running.set(
+      file,
+      run(file).finally(() => running.delete(file)),
+    );
   }
-  await Promise.all(running);
+  await Promise.all(running.values());
+}
+
+export function longestFirst(files: readonly string[], secondsOf: Forecast['secondsOf']): string[] {
+  return files.toSorted((a, b) => secondsOf(b) - secondsOf(a));
 }
 
 /**

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { tempDir } from '../support/temp.ts';
+import { SOAK_SWITCH } from './fixture-tree.ts';
 import { readRunOptions } from './options.ts';
 import { selectFiles } from './select-files.ts';
 
@@ -11,11 +12,14 @@ describe('selectFiles', () => {
   before(async () => {
     dir = await tempDir('select');
     const files = {
-      'test/quick.test.ts': `import { fc } from './support/${'property'}.ts';`,
-      'scripts/varied.long.test.ts': `${'soakTest'}('a variation', () => {});`,
-      'services/a/b.test.ts': '',
-      'services/a/b.long.test.ts': '',
-      'services/a/b.soak.test.ts': '',
+      'test/support/generated-cases.ts': SOAK_SWITCH,
+      'test/support/replica-set.ts': "import './generated-cases.ts';",
+      'test/steps.ts': "import './support/generated-cases.ts';",
+      'test/quick.test.ts': "import { steps } from './steps.ts';",
+      'scripts/varied.long.test.ts': "import '../test/support/generated-cases.ts';",
+      'services/a/b.test.ts': "import '../../test/support/replica-set.ts';",
+      'services/a/b.long.test.ts': "import '../../test/steps.ts';",
+      'services/a/b.soak.test.ts': "import './b.long.test.ts';",
     };
     for (const [file, text] of Object.entries(files)) {
       await mkdir(path.join(dir.path, path.dirname(file)), { recursive: true });
@@ -26,8 +30,8 @@ describe('selectFiles', () => {
   const select = (...args: string[]) => selectFiles(dir.path, readRunOptions(args));
 
   it('selects the everyday tests or the long ones, and each file once', async () => {
-    assert.deepEqual(await select(), ['test/quick.test.ts', 'services/a/b.test.ts']);
-    assert.deepEqual(await select('--long'), ['services/a/b.long.test.ts', 'scripts/varied.long.test.ts']);
+    assert.deepEqual(await select(), ['services/a/b.test.ts', 'test/quick.test.ts']);
+    assert.deepEqual(await select('--long'), ['scripts/varied.long.test.ts', 'services/a/b.long.test.ts']);
   });
 
   it('also selects a long test when its file or folder is named', async () => {
@@ -36,14 +40,19 @@ describe('selectFiles', () => {
     assert.deepEqual(await select('--long', 'services'), ['services/a/b.long.test.ts']);
   });
 
-  it('selects soak tests, and tests with generated cases or variations, for the soak run', async () => {
+  it('selects soak tests, and tests that import generated cases or variations, for the soak run', async () => {
     assert.deepEqual(await select('--soak'), [
-      'test/quick.test.ts',
-      'services/a/b.soak.test.ts',
       'scripts/varied.long.test.ts',
+      'services/a/b.soak.test.ts',
+      'test/quick.test.ts',
     ]);
     assert.deepEqual(await select('--soak', 'services'), ['services/a/b.soak.test.ts']);
     assert.deepEqual(await select('services/a/b.soak.test.ts'), ['services/a/b.soak.test.ts']);
+  });
+
+  it('leaves a file to the soak file of the same name that imports it, unless it is named', async () => {
+    assert.deepEqual(await select('--soak', 'services/a/b.'), ['services/a/b.soak.test.ts']);
+    assert.deepEqual(await select('--soak', 'services/a/b.long.test.ts'), ['services/a/b.long.test.ts']);
   });
 
   it('rejects a path with no matching test, and an unknown option', async () => {

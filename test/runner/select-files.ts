@@ -1,10 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { type Modules, readModules } from './modules.ts';
 import type { RunOptions } from './options.ts';
 
-/** The folders with the slowest files come first, so that the run does not end with idle cores waiting for one file. */
-const FOLDERS = ['infra', 'packages', 'services/tls-rotator', 'test', 'services', 'scripts'];
+export const TEST_FOLDERS = ['infra', 'packages', 'scripts', 'services', 'test'];
 
 /** Long tests take minutes, or need a cluster, outages, upgrades or a browser. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
@@ -12,8 +11,22 @@ export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 /** Soak tests are too slow to run on every change: they try many faults, every version or real waiting times. */
 export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
 
-/** Matches files that do more in the soak run, because they import a seed or have generated cases or variations. */
-const DOES_MORE = /\/support\/(?:seed|property|fuzz)\.ts'|\b(?:generatedCases|soakTest)\(/u;
+/** `soakTest`, `isSoakTest`, `generatedCases` and `fc` all come down to these two variables. */
+const READS_SOAK_SETTING = /\benv\.COLONNADE_TEST_(?:SOAK|SEED)\b/u;
+
+/** The soak run has a newer MongoDB, but that alone is no reason to repeat a file. */
+const isServerChoice = (importer: string, file: string) =>
+  importer === 'test/support/replica-set.ts' && file === 'test/support/generated-cases.ts';
+
+/** Whether a file has variations, generated cases or a seed, either itself or in anything that it imports. */
+function doesMoreInSoak(modules: Modules, file: string): boolean {
+  return modules.loadedBy([file], isServerChoice).some((one) => READS_SOAK_SETTING.test(modules.textOf(one)));
+}
+
+/** Whether a soak file of the same name imports this one, and so already runs it in full. */
+function hasSoakWrapper(modules: Modules, file: string): boolean {
+  return modules.loadedBy([file.replace(/(?:\.long)?\.test\.ts$/u, '.soak.test.ts')]).includes(file);
+}
 
 /**
  * Returns the test files to run, relative to the checkout. With paths, the everyday suite also includes the long tests
@@ -21,19 +34,24 @@ const DOES_MORE = /\/support\/(?:seed|property|fuzz)\.ts'|\b(?:generatedCases|so
  * @param options.paths files, folders, partial paths or globs
  * @throws Error when a path matches no test
  */
-export async function selectFiles(root: string, { paths, suite }: RunOptions): Promise<string[]> {
+export async function selectFiles(
+  root: string,
+  { paths, suite }: Pick<RunOptions, 'paths' | 'suite'>,
+): Promise<string[]> {
   const all = new Set<string>();
-  for (const folder of FOLDERS) {
+  for (const folder of TEST_FOLDERS) {
     const found = await Array.fromAsync(
       glob(`${folder}/**/*.test.ts`, { cwd: root, exclude: (name) => name === 'node_modules' }),
     );
     for (const file of found.sort()) all.add(file);
   }
   const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
+  const modules = readModules(root);
   const belongs = {
     everyday: (file: string) => (isSoak(file) ? isNamed(file) : !isLong(file) || paths.length > 0),
     long: isLong,
-    soak: (file: string) => isSoak(file) || DOES_MORE.test(readFileSync(path.join(root, file), 'utf8')),
+    soak: (file: string) =>
+      isSoak(file) || (doesMoreInSoak(modules, file) && (isNamed(file) || !hasSoakWrapper(modules, file))),
   };
   const candidates = [...all].filter(belongs[suite]);
   if (paths.length === 0) return candidates;

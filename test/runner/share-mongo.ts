@@ -20,10 +20,17 @@ export async function shareMongo(
   try {
     // Three members would triple every write, so only the soak run uses three, with the slower build.
     const set = await startReplicaSet(
-      files.some(isSoak) ? { members: 3, build: 'mongodb8' } : { members: 1 },
+      process.env.COLONNADE_TEST_SOAK === '1' || files.some(isSoak)
+        ? { members: 3, build: 'mongodb8' }
+        : { members: 1 },
     );
     process.env.MONGODB_URL = set.url;
-    return set;
+    return {
+      async [Symbol.asyncDispose]() {
+        delete process.env.MONGODB_URL;
+        await set[Symbol.asyncDispose]();
+      },
+    };
   } catch (error) {
     report((error as Error).message);
     return undefined;

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fixtureTree, SOAK_SWITCH, testFile } from '../../test/runner/fixture-tree.ts';
+import { selectFiles } from '../../test/runner/select-files.ts';
+import { checkTestsRun } from './tests-run.ts';
+
+const PYTHON = 'class Some(TestCase):\n    def test_one(self):\n        pass\n';
+
+test('finds every kind of test that no script runs', async () => {
+  const overlooked = {
+    'docs/elsewhere.test.ts': testFile(),
+    'test/other.spec.ts': '',
+    'test/other.test.mjs': '',
+    'test/misnamed.tests.ts': testFile(),
+    'test/only-types.ts': testFile(),
+    'test/commented.ts': "soakTest('a variation', () => {});",
+    'test/property.ts': 'fc.assert(property);',
+    'test/python/test_forgotten.py': PYTHON,
+    'test/go/main_test.go': '',
+    'test/rules.test.yaml': '',
+  };
+  const files = {
+    ...overlooked,
+    'test/a.test.ts': [
+      "import './steps.ts';",
+      "import type { Some } from './only-types.ts';",
+      "// import './commented.ts';",
+      "run('test_listed');",
+    ].join('\n'),
+    'test/steps.ts': `await import(\`./parts/\${name}\`);`,
+    'test/parts/one.ts': testFile(),
+    'test/python/test_listed.py': PYTHON,
+    'test/python/support.py': 'def start():\n    pass\n',
+    'test/runner.ts': "import { run } from 'node:test';",
+  };
+  await using tree = await fixtureTree(files);
+  const faults = await checkTestsRun(tree.root, Object.keys(files));
+  assert.deepEqual(
+    faults.map((fault) => fault.split(':')[0]),
+    Object.keys(overlooked),
+  );
+});
+
+test('a soak test in a helper fails the check until a test file imports it, and then it runs', async () => {
+  const files = {
+    'test/a.test.ts': '',
+    'test/switch.ts': SOAK_SWITCH,
+    'test/steps.ts': "import './switch.ts';\nsoakTest('a variation', () => {});",
+  };
+  await using tree = await fixtureTree(files);
+  const check = () => checkTestsRun(tree.root, Object.keys(files));
+  assert.match((await check()).join(), /^test\/steps\.ts: no test file imports these tests/u);
+  await tree.write({ 'test/a.test.ts': "import './steps.ts';" });
+  assert.deepEqual(await check(), []);
+  assert.deepEqual(await selectFiles(tree.root, { suite: 'soak', paths: [] }), ['test/a.test.ts']);
+});

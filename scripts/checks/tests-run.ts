@@ -1,0 +1,49 @@
+import path from 'node:path';
+import { readModules } from '../../test/runner/modules.ts';
+import { SUITES } from '../../test/runner/options.ts';
+import { selectFiles, TEST_FOLDERS } from '../../test/runner/select-files.ts';
+
+const SCRIPT = /\.[cm]?[jt]sx?$/u;
+const NAMED_LIKE_TEST = /[._](?:test|spec)\.\w+$/u;
+/** Importing only `run`, `mock` or a hook from node:test declares no test. */
+const DECLARES_TESTS =
+  /^import [^;]*\b(?:test|it|describe|suite)\b[^;]* from 'node:test'|require\('node:test'\)|\b(?:soakTest|generatedCases|fc\.assert)\(/mu;
+const PYTHON_TEST = /^\s*(?:async )?def test/mu;
+
+/**
+ * Finds tests that no npm script runs. The soak run follows imports in the same way, so whatever a test file loads also
+ * runs at full size.
+ */
+export async function checkTestsRun(root: string, files: readonly string[]): Promise<string[]> {
+  const modules = readModules(root);
+  const selections = await Promise.all(SUITES.map((suite) => selectFiles(root, { suite, paths: [] })));
+  const loaded = new Set(modules.loadedBy(selections.flat()));
+
+  // The runner starts only TypeScript, so a test in another language needs a file nearby that names and starts it.
+  const isStarted = (file: string) => {
+    const { name, base } = path.posix.parse(file);
+    const quotes = [`'${name}'`, `'${base}'`, `/${base}'`];
+    const isNearby = (one: string) => file.startsWith(`${path.posix.dirname(one)}/`);
+    return loaded
+      .values()
+      .some((one) => isNearby(one) && quotes.some((quote) => modules.textOf(one).includes(quote)));
+  };
+
+  const findFault = (file: string): string | undefined => {
+    if (!SCRIPT.test(file)) {
+      const isTest =
+        NAMED_LIKE_TEST.test(file) || (file.endsWith('.py') && PYTHON_TEST.test(modules.textOf(file)));
+      if (!isTest || isStarted(file)) return undefined;
+      return 'nothing runs these tests. Start them, by name, from a test file in this folder or above it.';
+    }
+    if (NAMED_LIKE_TEST.test(file))
+      return `no script runs this file. Name it *.test.ts, and keep it under one of: ${TEST_FOLDERS.join(', ')}.`;
+    if (!DECLARES_TESTS.test(modules.textOf(file))) return undefined;
+    return 'no test file imports these tests. Import them by a relative path, or name the file *.test.ts.';
+  };
+
+  return files.flatMap((file) => {
+    const fault = loaded.has(file) ? undefined : findFault(file);
+    return fault === undefined ? [] : [`${file}: ${fault}`];
+  });
+}

@@ -1,0 +1,49 @@
+// Follows the imports of test files, because tests and their sizes are often declared in helpers.
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { relativeImports } from '../../scripts/checks/relative-imports.ts';
+
+/** Comments and imports of types load nothing. */
+const INERT = /^\s*(?:\/\/|\/?\*).*$|^(?:import|export) type (?:\{[^}]*\}|\w+) from .*$/gmu;
+/** An import whose path is a template literal, which may load any file that fits it. */
+const COMPUTED_IMPORT = /\bimport\(\s*`(\.[^`\n]+)`/gu;
+
+export type Modules = {
+  /** Returns a file's code without comments, or nothing if there is no such file. */
+  textOf(file: string): string;
+  /** Returns these files and everything that they load, directly or not. */
+  loadedBy(files: readonly string[], ignore?: (importer: string, file: string) => boolean): string[];
+};
+
+/** Reads each file only once, and only when it is needed. All paths are relative to the checkout. */
+export function readModules(root: string): Modules {
+  const known = new Map<string, { text: string; imports: string[] }>();
+  const read = (file: string) => {
+    const module = known.get(file) ?? readModule(root, file);
+    known.set(file, module);
+    return module;
+  };
+  return {
+    textOf: (file) => read(file).text,
+    loadedBy(files, ignore) {
+      const loaded = new Set(files);
+      for (const importer of loaded) {
+        for (const file of read(importer).imports) if (!ignore?.(importer, file)) loaded.add(file);
+      }
+      return [...loaded];
+    },
+  };
+}
+
+function readModule(root: string, file: string): { text: string; imports: string[] } {
+  let text = '';
+  try {
+    text = readFileSync(path.join(root, file), 'utf8').replace(INERT, '');
+  } catch {
+    // Some tests contain the source of a program, whose imports lead nowhere from here.
+  }
+  const computed = [...text.matchAll(COMPUTED_IMPORT)].flatMap(([, name = '']) =>
+    globSync(path.posix.join(path.posix.dirname(file), name.replace(/\$\{[^}]*\}/gu, '*')), { cwd: root }),
+  );
+  return { text, imports: [...relativeImports(file, text), ...computed] };
+}

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fixtureTree } from './fixture-tree.ts';
+import { readRunOptions } from './options.ts';
+import { planRun } from './plan.ts';
+import { parseResults, RESULTS_FILE, type Result } from './results.ts';
+
+const name = (letter: string) => `test/${letter}.soak.test.ts`;
+const emptyFiles = (letters: string) => Object.fromEntries([...letters].map((letter) => [name(letter), '']));
+
+function line(letter: string, more: Partial<Result> = {}): string {
+  const usual = {
+    suite: 'soak',
+    at: '2030-01-01T00:00:00Z',
+    outcome: 'passed',
+    version: '1.0.0',
+    commit: 'abc',
+  };
+  return `${JSON.stringify({ file: name(letter), ...usual, seed: 1, seconds: 1, ...more })}\n`;
+}
+
+async function batchesOf(root: string, ...args: string[]): Promise<string[]> {
+  const { batches } = await planRun(root, readRunOptions(['--soak', ...args]));
+  return batches.map((batch) => batch.map((file) => file[5]).join(''));
+}
+
+test('shards split the committed times evenly, and stay the same while results come in', async () => {
+  const times = Object.entries({ a: 10, b: 100, c: 50, d: 40 }).map(([letter, seconds]) =>
+    line(letter, { seconds }),
+  );
+  await using tree = await fixtureTree({ ...emptyFiles('abcd'), [RESULTS_FILE]: times.join('') });
+  const split = () => Promise.all(['1/2', '2/2'].map((shard) => batchesOf(tree.root, '--shard', shard)));
+  assert.deepEqual(await split(), [['b'], ['cda']]);
+  await tree.write({ [RESULTS_FILE]: line('a', { seconds: 900 }) });
+  assert.deepEqual(await split(), [['b'], ['cda']]);
+  assert.deepEqual(await batchesOf(tree.root, '--shard', '5/5'), []);
+});
+
+test('files with simulated hosts run alone, and earlier failures come last', async () => {
+  await using tree = await fixtureTree({
+    ...emptyFiles('abc'),
+    [name('h')]: "import './deploy/hosts.ts';",
+    [name('i')]: "import './deploy/hosts.ts';",
+    [RESULTS_FILE]: line('a', { outcome: 'failed' }),
+  });
+  assert.deepEqual(await batchesOf(tree.root), ['h', 'i', 'abc']);
+  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['h', 'i', 'bc', 'a']);
+});
+
+test('when results are concatenated, the latest one for a file counts', () => {
+  const lines = [line('a'), line('a', { at: '2030-01-02T00:00:00Z', outcome: 'failed' })];
+  for (const text of [lines.join(''), lines.toReversed().join('')]) {
+    assert.deepEqual(
+      [...parseResults(text).values()].map(({ outcome }) => outcome),
+      ['failed'],
+    );
+  }
+  assert.throws(() => parseResults(`${line('a')}<<<<<<< HEAD\n`), /results\.jsonl:2 is not a test result/u);
+});
+
+test('an invalid budget or shard is refused', () => {
+  for (const option of ['--budget=0', '--budget=1h', '--shard=0/2', '--shard=3/2', '--shard=2']) {
+    assert.throws(() => readRunOptions([option]), /must .*, but it is "/u, option);
+  }
+});

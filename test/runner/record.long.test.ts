@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { describe, it } from 'node:test';
+import { checkResults } from '../../scripts/release/check-results.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { fixtureTree, SOAK_SWITCH, testFile } from './fixture-tree.ts';
+import { RESULTS_FILE, readResults } from './results.ts';
+
+const [A, B, C] = ['test/a.soak.test.ts', 'test/b.soak.test.ts', 'test/c.soak.test.ts'] as const;
+const HANGS = testFile('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
+
+const outcomesIn = async (root: string) =>
+  Object.fromEntries((await readResults(root)).values().map(({ file, outcome }) => [file, outcome]));
+
+describe('the soak run', () => {
+  for (const signal of ['SIGKILL', 'SIGINT'] as const) {
+    it(`resumes after ${signal}, and loses only the file that was running`, async () => {
+      await using tree = await fixtureTree({ [A]: testFile(), [B]: HANGS });
+      const { child, ended } = tree.start(['--soak'], { HANG: '1' });
+      try {
+        await waitFor('the first result', async () => (await readResults(tree.root)).size > 0, {
+          limitMs: 120_000,
+        });
+      } finally {
+        child.kill(signal);
+      }
+      assert.notEqual((await ended).status, 0);
+      assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed' });
+
+      // Committing the results doesn't change the code that they are about.
+      await tree.commit();
+      const resumed = await tree.run('--soak', '--resume');
+      assert.deepEqual([resumed.status, resumed.ran], [0, [B]], resumed.stderr);
+      assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed', [B]: 'passed' });
+    });
+  }
+
+  it('records what happened, and repeats whatever did not pass', async () => {
+    const files = { [A]: testFile(), [B]: testFile('throw 1;'), [C]: testFile('', '{ skip: true }') };
+    await using tree = await fixtureTree(files);
+    assert.equal((await tree.start(['--soak'], { COLONNADE_TEST_SEED: '77' }).ended).status, 1);
+    assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed', [B]: 'failed', [C]: 'skipped' });
+    const { at, seconds, cpuSeconds, ...rest } = (await readResults(tree.root)).get(`${A} soak`) ?? {};
+    const expected = {
+      file: A,
+      suite: 'soak',
+      outcome: 'passed',
+      version: '1.0.0',
+      commit: tree.firstCommit,
+      seed: 77,
+    };
+    assert.deepEqual(rest, expected);
+    assert.equal(typeof seconds, 'number');
+    assert.equal(typeof cpuSeconds, process.platform === 'linux' ? 'number' : 'undefined');
+    assert.deepEqual((await checkResults(tree.root)).lines.slice(0, 3), [
+      'Still to pass in npm run test:soak:',
+      `  ${B}: failed with seed 77`,
+      `  ${C}: skipped some tests`,
+    ]);
+
+    await tree.commit({ [B]: testFile(), [C]: testFile() });
+    assert.deepEqual((await tree.run('--soak', '--missing')).ran, [B, C]);
+    // Only A passed on earlier code.
+    assert.deepEqual((await tree.run('--soak', '--resume')).ran, [A]);
+    const done = await tree.run('--soak', '--resume');
+    assert.deepEqual([done.status, done.ran], [0, []]);
+  });
+
+  it('stops at its budget without claiming success', async () => {
+    await using tree = await fixtureTree({ [A]: testFile(), [B]: testFile() });
+    const first = await tree.run('--soak', '--budget', '0.001');
+    assert.deepEqual([first.status, first.ran], [2, [A]]);
+    assert.match(first.stdout, /^unfinished: 1 of 2 files did not start\. To continue, use --resume\.$/mu);
+    const second = await tree.run('--soak', '--budget', '0.001', '--resume');
+    assert.deepEqual([second.status, second.ran], [0, [B]]);
+  });
+
+  it('keeps the results of shards that run in one checkout at the same time', async () => {
+    await using tree = await fixtureTree({ [A]: testFile(), [B]: testFile(), [C]: testFile() });
+    const shards = await Promise.all(['1/2', '2/2'].map((shard) => tree.run('--soak', '--shard', shard)));
+    assert.deepEqual(
+      shards.map(({ ran }) => ran),
+      [[A, C], [B]],
+    );
+    assert.equal((await checkResults(tree.root)).isComplete, true);
+  });
+
+  it('does not credit a commit with uncommitted changes, even those made during the run', async () => {
+    const edits = testFile(`(await import('node:fs')).writeFileSync('new.txt', '');`);
+    await using tree = await fixtureTree({ [A]: edits, [B]: testFile() });
+    await tree.run('--soak', A);
+    assert.match((await tree.run('--soak', B)).stderr, /will not count for a release/u);
+    assert.deepEqual((await checkResults(tree.root)).lines.slice(1, 3), [
+      `  ${A}: ran with uncommitted changes`,
+      `  ${B}: ran with uncommitted changes`,
+    ]);
+    assert.deepEqual((await tree.run('--soak', '--resume')).ran, [A]);
+  });
+
+  it('records nothing when a pattern leaves tests out', async () => {
+    await using tree = await fixtureTree({ [A]: `${testFile()} test('two', () => { throw 1; });` });
+    const { stderr } = await tree.start(['--soak'], { NODE_OPTIONS: '--test-name-pattern=one' }).ended;
+    assert.match(stderr, /no results are recorded, because --test-name-pattern/u);
+    assert.equal((await readResults(tree.root)).size, 0);
+  });
+});
+
+it('a release needs a result from every suite that runs a file, at the current version', async () => {
+  const [quick, long] = ['test/quick.test.ts', 'test/slow.long.test.ts'];
+  await using tree = await fixtureTree({
+    [quick]: `import './switch.ts';\n${testFile()}`,
+    'test/switch.ts': SOAK_SWITCH,
+    [long]: testFile(),
+  });
+  const lacking = async () => {
+    const { isComplete, lines } = await checkResults(tree.root);
+    const files = lines.filter((line) => line.startsWith('  test/')).map((line) => line.trim());
+    assert.equal(isComplete, files.length === 0);
+    return files;
+  };
+  assert.equal((await tree.run()).status, 0);
+  assert.equal(existsSync(path.join(tree.root, RESULTS_FILE)), false, 'npm test records only on request');
+
+  await tree.run('--record');
+  assert.deepEqual(await lacking(), [`${long}: no result`, `${quick}: no result`]);
+  await Promise.all([tree.run('--long', '--record'), tree.run('--soak')]);
+  assert.deepEqual(await lacking(), []);
+
+  await tree.commit({
+    'packages/a/src/a.ts': '',
+    'packages/a/README.md': '',
+    'packages/a/test/helper.ts': '',
+  });
+  assert.deepEqual((await checkResults(tree.root)).lines, [
+    `1 source file has changed since the oldest result (${quick}, commit ${tree.firstCommit}).`,
+    'Every test file has passed since the version was raised to 1.0.0.',
+  ]);
+
+  await tree.commit({ 'package.json': '{"type":"module","version":"1.1.0"}' });
+  assert.deepEqual(
+    await lacking(),
+    [quick, long, quick].map((file) => `${file}: last ran at version 1.0.0`),
+  );
+});

@@ -1,0 +1,123 @@
+// Runs each file once, and ends with a one-line count of the results.
+import { randomInt } from 'node:crypto';
+import { writeSync } from 'node:fs';
+import process from 'node:process';
+import type { Report } from '@colonnade/embedded/servers';
+import { seed as usualSeed } from '../support/seed.ts';
+import { type RunOptions, readRunOptions, usage } from './options.ts';
+import { startFilesInOwnSessions } from './own-sessions.ts';
+import { planRun } from './plan.ts';
+import { printFile, printSlowest, printSummary } from './print.ts';
+import { startRecording } from './record.ts';
+import { runFile } from './run-file.ts';
+import { type Forecast, runConcurrently } from './schedule.ts';
+import { addResult, emptyTally, failedCount, passedCount } from './tally.ts';
+
+/** Provides what the test files need. */
+export type Servers = {
+  /** Called once, before the first file. */
+  prepare(files: readonly string[], report: Report): Promise<Forecast['waitsForBuild']>;
+  /** Starts the servers that a batch of files shares. */
+  share(files: readonly string[], report: Report): Promise<AsyncDisposable | undefined>;
+};
+
+/** The exit code of a run in which nothing failed, but the budget left files out. */
+const UNFINISHED = 2;
+
+const requireAll = process.env.COLONNADE_REQUIRE_ALL === '1';
+const report: Report = (text) => console.error(`colonnade: ${text}`);
+const tally = emptyTally();
+const stopping = new AbortController();
+let crashed = 0;
+let hasNothingToDo = false;
+
+/** Runs the tests that the command line asks for, and sets the exit code. */
+export async function runSuite(root: string, servers: Servers): Promise<void> {
+  if (process.argv.includes('--help')) return void process.stdout.write(usage);
+  countOnExit();
+  const start = Date.now();
+  const { options, seed, batches, alreadyPassed, secondsOf } = await readCommandLine(root).catch(
+    (error: Error) => {
+      console.error(error.message);
+      process.exit(1);
+    },
+  );
+  const files = batches.flat();
+  if (alreadyPassed > 0) console.log(`leaving out ${alreadyPassed} files that have already passed`);
+  hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
+  if (files.length === 0) return;
+  const record = options.record
+    ? await startRecording(root, { suite: options.suite, seed }, report)
+    : undefined;
+  const waitsForBuild = await servers.prepare(files, report);
+  startFilesInOwnSessions();
+
+  let started = 0;
+  // The first file always starts, so that even a small budget makes progress.
+  const fitsBudget = (file: string) =>
+    started === 0 || (Date.now() - start) / 1000 + secondsOf(file) <= options.budgetSeconds;
+  const runAndPrint = async (file: string) => {
+    if (!fitsBudget(file)) return;
+    started += 1;
+    const result = await runFile(root, file, stopping.signal);
+    // An interrupted file has neither passed nor failed, so it keeps its earlier result.
+    if (!stopping.signal.aborted) await record?.(result);
+    addResult(tally, result);
+    printFile(result, `${tally.results.length}/${files.length}`, requireAll);
+  };
+  const testsStart = Date.now();
+  for (const batch of batches) {
+    if (stopping.signal.aborted || !batch.some(fitsBudget)) continue;
+    await using _shared = await servers.share(batch, report);
+    await runConcurrently(batch, runAndPrint, stopping.signal, { secondsOf, waitsForBuild });
+  }
+  printSlowest(tally);
+  printSummary(tally, requireAll, Date.now() - testsStart);
+  if (started === files.length) return;
+  const next = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
+  console.log(`unfinished: ${files.length - started} of ${files.length} files did not start.${next}`);
+  process.exitCode = UNFINISHED;
+}
+
+/** Prints the final count however the process exits. A run that finds no tests counts as a failure. */
+function countOnExit(): void {
+  process.on('exit', () => {
+    const failed = crashed + failedCount(tally, requireAll);
+    const nothing = passedCount(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
+    if (failed + nothing > 0) process.exitCode = 1;
+    writeSync(1, `${passedCount(tally)} passed, ${failed + nothing} failed\n`);
+  });
+  process.on('uncaughtException', (error) => {
+    console.error(error);
+    crashed += 1;
+    process.exit(1);
+  });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => {
+      console.error(`stopped by ${signal}`);
+      crashed += 1;
+      stopping.abort();
+      // A second signal exits without waiting for the running files.
+      process.once(signal, () => process.exit(1));
+    });
+  }
+}
+
+/** @throws Error for an invalid option, path or seed */
+async function readCommandLine(root: string) {
+  const options = readRunOptions(process.argv.slice(2));
+  return { options, seed: chooseSeed(options), ...(await planRun(root, options)) };
+}
+
+/** Returns the seed of the run. In the soak run, also passes it on to the test files. */
+function chooseSeed({ suite }: RunOptions): number {
+  const given = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
+  if (given !== undefined && !/^\d+$/u.test(given))
+    throw new Error('COLONNADE_TEST_SEED must be a whole number');
+  if (suite !== 'soak') return usualSeed;
+  const seed = given ?? String(randomInt(1_000_000));
+  process.env.COLONNADE_TEST_SOAK = '1';
+  process.env.COLONNADE_TEST_SEED = seed;
+  console.log(`seed ${seed}: COLONNADE_TEST_SEED repeats the generated cases`);
+  return Number(seed);
+}
