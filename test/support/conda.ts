@@ -9,6 +9,7 @@ const ENVIRONMENTS = {
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
   mongodb7: ['mongodb=7.0.34'],
   mongodb8: ['mongodb=8.3.7'],
+  workflowLinters: ['actionlint=1.7.12', 'shellcheck=0.11.0'],
 } as const;
 
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';
