@@ -87,6 +87,15 @@ test('a host that has one of our programs follows the pin, even after it gets it
   assert.deepEqual(uploadsOf(site), ['node x64']);
 });
 
+test("a host keeps a Node.js that ignores the audit webhook's proxy, with a warning", async (t) => {
+  const site = await siteOf(t, ONE);
+  const { faults, notes } = judge(site, { ...COMPLETE, node: 'v24.4.1' });
+  assert.deepEqual([faults, uploadsOf(site)], [[], []]);
+  assert.match(notes.join(), /a has Node\.js 24\.4\.1, which ignores the proxy-url/u);
+  assert.deepEqual(judge(site, { ...COMPLETE, node: 'v24.5.0' }).notes, []);
+  assert.deepEqual(judge(site, { ...COMPLETE, node: 'v24.4.1' }, { runtimes: ['node-24.0.0'] }).notes, []);
+});
+
 test('without an archive or Go, the error says where the archive belongs', async (t) => {
   const site = await siteOf(t, ONE);
   judge(site, { ...STOCK, node: 'v24.1.0' });

@@ -32,6 +32,7 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
   });
   const shipped = chooseShipped(survey, required, unmet);
   const missing = unmet.filter(({ program }) => !shipped.some(({ name }) => name === program));
+  const shipsNode = shipped.some(({ name }) => name === 'node');
   const faults = missing.map(({ program, least }) =>
     least === undefined
       ? `${host} needs ${program}`
@@ -40,7 +41,11 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
   return {
     faults: [...faults, ...findOccupiedPorts(site, host, survey)],
     advice: adviseOnPrograms(host, survey, missing),
-    notes: [...warnOfKernel(site, host, survey), ...adviseOnFirewall(site, host, survey)],
+    notes: [
+      ...warnOfKernel(site, host, survey),
+      ...(shipsNode ? [] : warnOfNode(site, host, survey)),
+      ...adviseOnFirewall(site, host, survey),
+    ],
     facts: { redisVersion: survey.programs['redis-server'] ?? '', addresses: survey.addresses, shipped },
   };
 }
@@ -113,6 +118,15 @@ function adviseOnPrograms(
           'To use a replica set that you already have, set "mongodb" in colonnade.yaml instead of installing mongod.',
         ]
       : []),
+  ];
+}
+
+/** Everything else works on these versions, so this is only a warning. */
+function warnOfNode(site: Installation, host: string, { programs }: Survey): string[] {
+  const version = numberIn(programs.node) ?? '';
+  if (!/^24\.[0-4]\./u.test(version) || !partsOn(site, host).includes('audit-sink')) return [];
+  return [
+    `warning: ${host} has Node.js ${version}, which ignores the proxy-url of an audit webhook. If you use one, install Node.js 24.5 or later`,
   ];
 }
 
