@@ -55,4 +55,18 @@ describe('four hosts installed by the last release', {
     await site.untilRuns('colonnade pillar reveal password --root');
     await site.untilSaltGets('first');
   });
+
+  test('a lost secrets folder is rebuilt', async () => {
+    await operator.run('mv secrets lost; colonnade deploy recover --yes; cp -r lost/masters secrets');
+    await site.untilSaltGets('first');
+    await site.untilRuns('colonnade doctor');
+  });
+
+  test('Redis gets a certificate from the new CA only after confirmation while a master still has the old CA', async () => {
+    await operator.run(`rm secrets/redis-${a.address}.crt`);
+    await operator.refused('colonnade deploy apply', /salt-east cannot check .*add --yes/u);
+    await site.untilSaltGets('first');
+    await operator.run('colonnade deploy master salt-east; colonnade deploy apply');
+    await site.untilSaltGets('first');
+  });
 });
