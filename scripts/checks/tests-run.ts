@@ -24,9 +24,9 @@ export async function checkTestsRun(root: string, files: readonly string[]): Pro
     const { name, base } = path.posix.parse(file);
     const quotes = [`'${name}'`, `'${base}'`, `/${base}'`];
     const isNearby = (one: string) => file.startsWith(`${path.posix.dirname(one)}/`);
-    return loaded
-      .values()
-      .some((one) => isNearby(one) && quotes.some((quote) => modules.textOf(one).includes(quote)));
+    return [...loaded].some(
+      (one) => isNearby(one) && quotes.some((quote) => modules.textOf(one).includes(quote)),
+    );
   };
 
   const findFault = (file: string): string | undefined => {

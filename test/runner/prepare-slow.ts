@@ -51,7 +51,7 @@ export function prepareSlow(
     (file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file),
     (users) => prepareSalt(root, users, report),
   );
-  return (file) => waiting.values().some((users) => users.includes(file));
+  return (file) => [...waiting].some((users) => users.includes(file));
 }
 
 async function prepareSalt(root: string, users: readonly string[], report: Report): Promise<void> {

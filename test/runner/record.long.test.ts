@@ -11,7 +11,7 @@ const [A, B, C] = ['test/a.soak.test.ts', 'test/b.soak.test.ts', 'test/c.soak.te
 const HANGS = testFile('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
 
 const outcomesIn = async (root: string) =>
-  Object.fromEntries((await readResults(root)).values().map(({ file, outcome }) => [file, outcome]));
+  Object.fromEntries([...(await readResults(root)).values()].map(({ file, outcome }) => [file, outcome]));
 
 describe('the soak run', () => {
   for (const signal of ['SIGKILL', 'SIGINT'] as const) {
