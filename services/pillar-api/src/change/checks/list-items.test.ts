@@ -5,7 +5,7 @@ import { createBudget, pairItems } from './list-items.ts';
 
 const contents = { '!secret-ref': 'vault' };
 const filesWith = (mode: string, length: number) =>
-  Array.from({ length }, (_, i) => ({ owner: 'root', path: `/etc/${i}`, mode, contents }));
+  Array.from({ length }, (_, i) => ({ owner: 'root', file: `/etc/${i}`, mode, contents }));
 
 test('an item with a secret is unpaired if it takes on the plain fields of another item', () => {
   const motd = { path: '/etc/motd', contents: 'Welcome' };
@@ -24,4 +24,29 @@ test('a long list can be edited throughout, but edited items stay unpaired once 
   assert.deepEqual([paired[0], paired.at(-1)], [0, undefined]);
   assert.ok(budget.left > -10_000);
   assert.deepEqual(pairItems(before, before, budget), [...before.keys()]);
+});
+
+test('an item that keeps its label and its secret is found wherever it is', () => {
+  const [a, b] = [{ '!sealed': 'a' }, { '!sealed': 'b' }];
+  const shapes: ((who: string, shell: string, pw: Value) => Value)[] = [
+    (name, shell, pw) => ({ shell, name, pw }),
+    (login, shell, pw) => ({ uid_min: 'same', login, shell, pw }),
+    (who, shell, pw) => ({ [who]: { shell, pw } }),
+    (name, shell, pw) => ({ name, keys: [{ shell, pw }] }),
+  ];
+  for (const user of shapes) {
+    const pair = (...after: Value[]) =>
+      pairItems([user('ann', 'bash', a), user('bob', 'sh', b)], after, createBudget());
+    assert.deepEqual(pair(user('bob', 'bash', b)), [1]);
+    assert.deepEqual(pair(user('bob', 'zsh', b), user('ann', 'zsh', a)), [1, 0]);
+    assert.notEqual(pair(user('ann', 'sh', b))[0], 1);
+    assert.notEqual(pair(user('eve', 'sh', b))[0], 1);
+  }
+});
+
+test('named items can all be edited at once, whatever the length of the list', () => {
+  const usersWith = (shell: string) =>
+    Array.from({ length: 3000 }, (_, i) => ({ name: `u${i}`, shell, contents }));
+  const paired = pairItems(usersWith('sh'), usersWith('bash').reverse(), createBudget());
+  assert.deepEqual(paired.reverse(), [...paired.keys()]);
 });

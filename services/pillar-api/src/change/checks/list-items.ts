@@ -1,6 +1,7 @@
 // List items have no keys, so they are matched by content when checking whether a secret has moved.
 import { canonicalText, isMapping, type Value } from '@colonnade/value';
-import { memberOf, type Step, type Tag, tagOf } from '@colonnade/value/outline';
+import { memberOf, type Step, tagOf } from '@colonnade/value/outline';
+import { createLabelMatcher, isSecretField, NAME_KEYS } from './item-labels.ts';
 
 const SECRET = Symbol('secret');
 /** A value as a tree whose leaves are secrets and the texts of plain fields. */
@@ -8,16 +9,15 @@ type Fields = typeof SECRET | string | Map<Step, Fields>;
 /** The number of field comparisons that remain. */
 type Budget = { left: number };
 
-const SECRET_TAGS: readonly (Tag | undefined)[] = ['!sealed', '!generate', '!secret-ref', '!secret-text'];
 const EQUAL = 2;
 
 /** Each edited item is compared with every other, so one budget limits the work for all the lists in a value. */
 export const createBudget = (): Budget => ({ left: 10_000_000 });
 
 /**
- * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission, and the
- * rest are paired in order. An item with a secret stays unpaired if it takes on the plain fields of another item, or if
- * the budget runs out before that is ruled out.
+ * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission. Next come
+ * the items that keep their label and a secret, and the rest are paired in order. An item with a secret stays unpaired
+ * if it takes on the plain fields of another item, or if the budget runs out before that is ruled out.
  */
 export function pairItems(
   before: readonly Value[],
@@ -26,13 +26,24 @@ export function pairItems(
 ): (number | undefined)[] {
   const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
   const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
-  const rest = new Set(before.keys()).difference(new Set(equal)).values();
-  let earlier: Fields[] | undefined;
+  if (!equal.includes(undefined)) return equal;
+  const free = new Set(before.keys()).difference(new Set(equal));
+  const takeLabeled = createLabelMatcher(before, free);
+  const labeled = after.map((item, i) => (equal[i] === undefined ? takeLabeled(item) : undefined));
+  const rest = free.values();
+  const earlier = before.map(fieldsOf);
+  // An item that keeps its name cannot resemble one with another name, so a list of named items uses no budget.
+  const unnamed = new Map(
+    NAME_KEYS.map((key) => [
+      key,
+      earlier.filter((one) => !(one instanceof Map && typeof one.get(key) === 'string')),
+    ]),
+  );
   return after.map((item, i) => {
-    const at = equal[i] ?? rest.next().value;
+    const at = equal[i] ?? labeled[i]?.at ?? rest.next().value;
     if (at === undefined || at === equal[i]) return at;
-    earlier ??= before.map(fieldsOf);
-    return imitates(fieldsOf(item), earlier[at] as Fields, earlier, budget) ? undefined : at;
+    const others = unnamed.get(labeled[i]?.nameKey ?? '') ?? earlier;
+    return imitates(fieldsOf(item), earlier[at] as Fields, others, budget) ? undefined : at;
   });
 }
 
@@ -72,7 +83,7 @@ function hasSecret(fields: Fields): boolean {
 }
 
 function fieldsOf(value: Value): Fields {
-  if (SECRET_TAGS.includes(tagOf(value))) return SECRET;
+  if (isSecretField(value)) return SECRET;
   if (Array.isArray(value)) return new Map<Step, Fields>(value.map(fieldsOf).entries());
   if (!isMapping(value) || tagOf(value) !== undefined) return canonicalText(value);
   return new Map<Step, Fields>(Object.keys(value).map((key) => [key, fieldsOf(memberOf(value, key))]));

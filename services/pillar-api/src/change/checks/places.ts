@@ -86,14 +86,20 @@ async function requireFields(
     const moved = fields.filter(
       (one) => held.has(one.id) && (isElsewhere || !idsIn(findEarlier(one)).has(one.id)),
     );
-    if (moved[0] !== undefined)
-      await requireReveal(principal, version, `to move a secret field to ${showPath(moved[0].path)}`);
+    if (moved[0] !== undefined) await requireReveal(principal, version, describeMove(moved[0]));
     for (const one of moved) if (isElsewhere && one.tag === '!generate') requireRecipe(principal, one);
     fields = fields.filter(({ id }) => !held.has(id));
     version = isRestored
       ? await store.getVersionBefore(after.pid, (version as PillarRecord).tick)
       : undefined;
   }
+}
+
+function describeMove({ path }: FoundMarker): string {
+  const advice = path.some((step) => typeof step === 'number')
+    ? '. If the secret stays with its list item, change that item in a separate write'
+    : '';
+  return `to move a secret field to ${showPath(path)}${advice}`;
 }
 
 function generatedNamesIn(outline: Value): string[] {
