@@ -158,12 +158,17 @@ export function notOpen({ state, ended }: Proposal): ColonnadeError {
       'conflict',
       'this is an emergency change and is already written; use "proposal acknowledge" to clear its alert',
     );
-  const isDeclined = ended?.how === 'rejected' || ended?.how === 'withdrawn';
-  const how = isDeclined ? `; it was ${ended.how} by ${ended.by}` : '';
-  return new ColonnadeError(
-    'conflict',
-    state === 'open' ? 'the proposal has just ended or expired' : `the proposal is ${state}${how}`,
-  );
+  if (state === 'open') return new ColonnadeError('conflict', 'the proposal has just ended or expired');
+  const why = state === 'closed' ? `; ${explainClosing(ended)}` : '';
+  return new ColonnadeError('conflict', `the proposal is ${state}${why}`);
+}
+
+function explainClosing(ended: Proposal['ended']): string {
+  // Only the store closes a proposal without recording who did it.
+  if (ended === undefined) return 'one of its pillars was encrypted or purged';
+  const { how, by, reason } = ended;
+  if (how === 'rejected' || how === 'withdrawn') return `it was ${how} by ${by}`;
+  return reason ?? `it was closed by ${by}`;
 }
 
 function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {

@@ -114,13 +114,16 @@ test('after seven days, a current approver can acknowledge an emergency, or anot
   assert.deepEqual(allowedAfter(LIMITS.proposalMs), [true, true, false, false, false]);
 });
 
-test('an expired token counts neither as an author nor as an approver', async () => {
+test('an expired token no longer approves, and a deleted one no longer proposes', async () => {
   const record = (id: string) => ({
+    hash: 'h',
     roles: ['admin'],
     scopedRoles: [],
     expiresAtMs: id === 'expired' ? 1 : undefined,
   });
-  const parts = { store: { getToken: async (id: string) => record(id) } } as never;
+  const parts = {
+    store: { getToken: async (id: string) => (id === 'deleted' ? undefined : record(id)) },
+  } as never;
   const approvals = [oldToken('lead'), oldToken('deputy', 'expired')].map((person) => ({
     person,
     digest: 'd',
@@ -128,11 +131,11 @@ test('an expired token counts neither as an author nor as an approver', async ()
   }));
   const { needs, problem } = await planWithStanding(
     parts,
-    proposalOf(oldToken('author', 'expired'), { approvals }),
+    proposalOf(oldToken('author', 'deleted'), { approvals }),
     async (proposal) => ({ needs: [needOf(PROD, proposal, 'd')] }) as Planned,
   );
   assert.deepEqual(needs[0]?.approvedBy, ['lead']);
-  assert.match(problem?.message ?? '', /their token was deleted or has expired/u);
+  assert.match(problem?.message ?? '', /their token was deleted\./u);
 });
 
 test('a bearer token that 0.3.0 stored without an identity is the person with that subject', () => {

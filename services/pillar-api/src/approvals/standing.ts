@@ -2,7 +2,7 @@
 import { ColonnadeError, permissionsOf } from '@colonnade/contracts';
 import { type ApiTokenRecord, deferredOf, type EstateStore, type PillarPlace } from '@colonnade/estate-store';
 import type { HeldRoles } from '@colonnade/identity';
-import { isLive } from '../auth/api-token.ts';
+import { isEnded, isLive, isSignIn } from '../auth/api-token.ts';
 import { type Principal, rightsOf } from '../auth/authenticate.ts';
 import { isFromIssuer, isSameIdentity, namesOf } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
@@ -17,8 +17,8 @@ import { type Reviewer, refuseApply } from './rights.ts';
 type Parts = RightsParts & { store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> };
 type Refusal = ColonnadeError | undefined;
 
-/** `ended` is an API token that was deleted or has expired. `unknown` is a sign-in whose roles 0.3.0 did not record. */
-type Standing = HeldRoles | 'ended' | 'revoked' | 'unknown';
+/** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
+type Standing = HeldRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
 
 /** Plans a proposal with only the approvals that still count, and reports it if the author has lost the right to it. */
 export async function planWithStanding(
@@ -82,7 +82,7 @@ function createStandings(store: Parts['store']) {
     const [own] = tokens;
     if (!isFromIssuer(own)) {
       const token = await store.getToken(own.id);
-      return token !== undefined && isLive(token, Date.now()) ? token : 'ended';
+      return token === undefined || isEnded(token) ? 'deleted' : token;
     }
     // Check again, because revocations from 0.3.0 withdrew nothing, and newer ones miss requests in flight.
     const [sub = own.sub, signInName] = namesOf(person);
@@ -101,10 +101,11 @@ function createStandings(store: Parts['store']) {
   };
 }
 
+/** An approval ends when its API token expires, whereas a proposal outlives the token of its author. */
 function mayStillApprove(standing: Standing): boolean {
-  return typeof standing === 'string'
-    ? standing === 'unknown'
-    : permissionsOf(standing.roles).has('estate:read');
+  if (typeof standing === 'string') return standing === 'unknown';
+  const hasExpired = 'hash' in standing && !isSignIn(standing) && !isLive(standing, Date.now());
+  return !hasExpired && permissionsOf(standing.roles).has('estate:read');
 }
 
 async function refuseAuthor(
@@ -119,8 +120,7 @@ async function refuseAuthor(
   const lost = `its author, ${sub}, can no longer make this change`;
   const advice = 'Close the proposal and propose again';
   if (typeof standing === 'string') {
-    const why =
-      standing === 'revoked' ? 'their access was revoked' : 'their token was deleted or has expired';
+    const why = standing === 'revoked' ? 'their access was revoked' : 'their token was deleted';
     return new ColonnadeError('forbidden', `${lost}: ${why}. ${advice}`);
   }
   const identity = isFromIssuer(author.tokens[0]) ? author.identity : undefined;

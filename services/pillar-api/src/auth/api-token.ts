@@ -52,3 +52,8 @@ export function ended({ tick: _, ...token }: ApiTokenRecord): TokenDraft {
     expiresAtMs: Math.min(token.expiresAtMs ?? Number.POSITIVE_INFINITY, token.createdAtMs),
   };
 }
+
+/** Whether a token was ended on purpose, as opposed to reaching its expiry. */
+export function isEnded({ createdAtMs, expiresAtMs }: TokenDraft): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= createdAtMs;
+}
