@@ -22,7 +22,7 @@ test('the CLI guesses the same secrets as the Salt export', () => {
   const guesses: Record<string, [string, string][]> = JSON.parse(readFileSync(file, 'utf8'));
   for (const [kind, fields] of Object.entries(guesses))
     for (const [path, text] of fields)
-      assert.equal(looksSecret(path.split(':'), text), kind === 'secret', path);
+      assert.equal(looksSecret(path.split(':'), text), kind === 'secret', `${path} ${text}`);
 });
 
 test('accepts the values that the export leaves unencrypted', () => {
@@ -139,6 +139,19 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
   const allowed = viewPlan(plan, { values: true, conceals: concealSuspects(plan, dropping) });
   assert.doesNotMatch(planMarkdown(allowed), /hunter/u);
   assert.deepEqual(refuseUnsealed({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files), []);
+});
+
+test('a stored secret can be made public with a warning, unless the new value looks random', () => {
+  const judge = (after: string) => {
+    const before = markerOf('!secret', null);
+    const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
+    const plan = { problems: [], changes: [{ ...change, path: 'db:login', before, after }] };
+    const files = shopWith(`login: ${after}`);
+    return [refuseUnsealed(plan, files).length, noteUnsealed(plan, files).length];
+  };
+  assert.deepEqual(judge('shop'), [0, 1]);
+  assert.deepEqual(judge('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);
+  assert.deepEqual(judge('live_7f3a9c2e5b8d1f4a6c0e'), [1, 0]);
 });
 
 test('a suspect has the line of its field, and is compared with the stored secret at its path', () => {

@@ -4,10 +4,11 @@ import type { EstateFolder } from '@colonnade/estate-files';
 import { entriesOf, isMapping, type Value } from '@colonnade/value';
 import type { Sides } from '@colonnade/value/changes';
 import { isMarker, parseReference, type Step, tagOf, writeReference } from '@colonnade/value/outline';
+import { looksRandom } from '../host/secret-guess.ts';
 import type { PlacedPlan } from './plan-view.ts';
 import { describeUnsealed, isListed, isSecretMarker } from './suspects.ts';
 
-// Finds plain values that take the place of a secret. They count as likely secrets, whatever their keys.
+// Finds plain values that take the place of a secret. Markdown leaves them out, whatever their keys.
 
 type Unsealed = { steps: Step[]; text: string };
 
@@ -32,14 +33,17 @@ function membersOf(value: Value = null): (readonly [Step, Value])[] {
 
 type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
 
-/** Returns a problem for each secret that the files replace with a plain value, unless estate.yaml allows it. */
+/**
+ * Returns a problem for each plain value that replaces a generated value, or that replaces a secret and looks like
+ * another one, unless estate.yaml allows it.
+ */
 export function refuseUnsealed(plan: PlacedPlan, files: Files): PlacedPlan['problems'] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => !isAllowed)
     .map(({ code, place, field }) => ({ code, ...place, detail: describeUnsealed({ path: field }) }));
 }
 
-/** Returns a note for each such value that `not_secret` or `drop_generated` allows. */
+/** Returns a note for each other plain value that replaces a secret. */
 export function noteUnsealed(plan: PlacedPlan, files: Files): string[] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => isAllowed)
@@ -63,14 +67,15 @@ function listUnsealed({ changes = [], problems }: PlacedPlan, { folder, records,
       ({ record }) =>
         record.kind === 'pillar' && record.name === name && nameScope(record.scope) === row.scope,
     );
-    return found.flatMap(({ steps }) => {
+    return found.flatMap(({ steps, text }) => {
       const field = [...keys, ...steps];
       const whole = writeReference(name, field);
       if (/:\d+(?::|$)/u.test(whole)) return [];
       const paths = [...field.map((_, length) => writeReference(name, field.slice(0, length))), whole];
-      const isAllowed = paths.some(
-        (one) => isListed(one, settings) || settings?.drop_generated?.includes(one),
-      );
+      // A value that looks like a secret by its key or its form has been refused before the plan was requested.
+      const isAllowed =
+        (code === 'invalid' && !looksRandom(text)) ||
+        paths.some((one) => isListed(one, settings) || settings?.drop_generated?.includes(one));
       const place = placed && { file: path.join(folder, placed.file), line: placed.line(field.map(String)) };
       return [{ code, place, scope: row.scope, field: whole, isAllowed }];
     });

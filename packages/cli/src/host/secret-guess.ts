@@ -17,7 +17,18 @@ const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
-  /:\/\/[^/\s:]*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+  /:\/\/(?:\{[^{}\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+// A real password may start with `$` or sit between brackets, so there only a likely variable name counts.
+const NAME = String.raw`(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+|[A-Za-z_. -]*(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)`;
+/** Text that another program replaces with the secret. `${NAME:-default}` is left out, because it contains one. */
+const PLACEHOLDER = new RegExp(
+  `^(?:${[
+    String.raw`[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}]+\}\}|<%=[^%]+%>|\*{3,}`,
+    String.raw`\$(?:env:)?${NAME}|\{${NAME}\}|<${NAME}>|\[${NAME}\]|__${NAME}__|@${NAME}@|%${NAME}%`,
+  ].join('|')})$`,
+  'u',
+);
+const LONGEST_PLACEHOLDER = 100;
 const URL_WITH_TOKEN = /^https?:\/\/\S+\/(?=[A-Za-z]*\d)[A-Za-z0-9]{12}/u;
 const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*$/u;
 
@@ -26,8 +37,8 @@ const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z
  * @param keys the path to the scalar, starting with the pillar's name
  */
 export function looksSecret(keys: readonly string[], text: string): boolean {
-  if (SWITCH.test(text)) return false;
   if (SECRET_TEXT.test(text) || hasEmbeddedSecret(text)) return true;
+  if (holdsNoSecret(text)) return false;
   const words = keys.map(snakeCase);
   const last = words.at(-1) ?? '';
   if (PUBLIC_TEXT.test(text) || NEVER_SECRET.test(last)) return false;
@@ -41,12 +52,21 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   return hasHint && RANDOM.test(text);
 }
 
+/** Whether text has a part that looks like a generated password or key, as in `live_7f3a9c2e5b8d1f4a`. */
+export function looksRandom(text: string): boolean {
+  return [text, ...text.split(/[\s_.:-]/u)].some((part) => RANDOM.test(part));
+}
+
 function hasEmbeddedSecret(text: string): boolean {
   const found = Array.from(
     text.matchAll(EMBEDDED),
     ([, inUrl, asUser, assigned]) => inUrl ?? asUser ?? assigned,
   );
-  return found.some((password = '') => !SWITCH.test(password));
+  return found.some((password = '') => !holdsNoSecret(password));
+}
+
+function holdsNoSecret(text: string): boolean {
+  return SWITCH.test(text) || (text.length <= LONGEST_PLACEHOLDER && PLACEHOLDER.test(text));
 }
 
 function snakeCase(key: string): string {

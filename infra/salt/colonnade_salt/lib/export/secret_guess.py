@@ -38,20 +38,32 @@ _PUBLIC_TEXT = re.compile(
 )
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
 _EMBEDDED = re.compile(
-    r"://[^/\s:]*:([^/\s@]+)@|://([0-9a-f]{16,})@"
+    r"://(?:\{[^{}\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
     r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)""",
     re.I,
 )
+# A real password may start with `$` or sit between brackets, so there only a likely variable name counts.
+_NAME = (
+    r"(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+"
+    r"|[A-Za-z_. -]*(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)"
+)
+# Text that another program replaces with the secret. `${NAME:-default}` is left out, because it contains one.
+_PLACEHOLDER = re.compile(
+    r"[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}]+\}\}|<%=[^%]+%>|\*{3,}"
+    rf"|\$(?:env:)?{_NAME}|\{{{_NAME}\}}|<{_NAME}>|\[{_NAME}\]|__{_NAME}__|@{_NAME}@|%{_NAME}%",
+    re.A,
+)
+_LONGEST_PLACEHOLDER = 100
 _URL_WITH_TOKEN = re.compile(r"https?://\S+/(?=[A-Za-z]*[0-9])[A-Za-z0-9]{12}")
 _RANDOM = re.compile(r"(?=.*[0-9])((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*")
 
 
 def looks_secret(keys: Sequence[str], text: str) -> bool:
     """``keys`` lead to the scalar, starting with the pillar's name. ``text`` is the scalar as a string."""
-    if _SWITCH.fullmatch(text):
-        return False
     if _SECRET_TEXT.search(text) or any(embedded_secrets(text)):
         return True
+    if _holds_no_secret(text):
+        return False
     words = list(map(_snake_case, keys))
     last = words[-1]
     if _PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(last):
@@ -75,7 +87,7 @@ def names_secret(key: str) -> bool:
 def embedded_secrets(text: str) -> Iterator[str]:
     """Yield the passwords in URLs and connection strings."""
     found = (match[match.lastindex] for match in _EMBEDDED.finditer(text))
-    return (one for one in found if not _SWITCH.fullmatch(one))
+    return (one for one in found if not _holds_no_secret(one))
 
 
 def readable(scalar: object) -> str:
@@ -83,6 +95,10 @@ def readable(scalar: object) -> str:
     if is_marker(scalar) and "!binary" in scalar:
         return from_outline(scalar).decode(errors="replace")
     return str(next(iter(scalar.values())) if is_marker(scalar) else scalar)
+
+
+def _holds_no_secret(text: str) -> bool:
+    return bool(_SWITCH.fullmatch(text) or (len(text) <= _LONGEST_PLACEHOLDER and _PLACEHOLDER.fullmatch(text)))
 
 
 @functools.lru_cache(4096)
