@@ -26,6 +26,6 @@ export function checksPage(): string {
     "No change can give a minion outside a protection [a protected minion's certificate name](../pillars/generated.md#certificates).",
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an exported estate even if it already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',
-    'Every command also refuses invalid merge options, invalid policies, and more than [100 recipes](limits.md) with `per: minion` for one minion. Only an import can exceed that limit, with a warning. In addition, [putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).',
+    'Every command also refuses invalid merge options, invalid policies, and more than [1,000 recipes](limits.md) with `per: minion` for one minion. Only an import can exceed that limit, with a warning. In addition, [putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).',
   );
 }

@@ -91,7 +91,7 @@ export const LIMITS = {
   /** Rows in one page of a list. */
   pageRows: 500,
   /** Recipes with `per: minion` that a change may give one minion. */
-  recipesPerMinion: 100,
+  recipesPerMinion: 1000,
   /** Pillars moved or restored in one transaction. */
   batchPillars: 200,
   /** Total size of the values moved or restored in one transaction. */

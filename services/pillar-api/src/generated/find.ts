@@ -97,16 +97,20 @@ async function openFinder(store: Store) {
     return all.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
+      const own = scopes.get(ownScope)?.byName ?? new Map();
       // An import can copy a recipe along with its ID. The most specific copy wins.
-      const found = sources.map((source) => ownSlot(source, minion, pillarsOf(ownScope)));
+      const found = sources.map((source) => ownSlot(source, minion, own));
       const slots = [...new Map(found.map((slot) => [slot.place.name, slot])).values()];
-      const hasRival = ({ pillar }: Slot['source']) =>
-        views
-          .flat()
-          .some((scope) =>
-            pillarsOf(scope).some(({ name, pid }) => name === pillar.name && pid !== pillar.pid),
-          );
-      const sure = new Set(slots.filter(({ stored, source }) => stored !== undefined && !hasRival(source)));
+      const hasRival = ({ name, pid }: PillarRecord) =>
+        views.flat().some((scope) =>
+          scopes
+            .get(scope)
+            ?.byName.get(name)
+            ?.some((one) => one.pid !== pid),
+        );
+      const sure = new Set(
+        slots.filter(({ stored, source }) => stored !== undefined && !hasRival(source.pillar)),
+      );
       const needed =
         asked ?? (sure.size === slots.length ? [] : views.flatMap((view) => namesNeededBy(view, pillarsOf)));
       scopes.delete(ownScope);
@@ -116,7 +120,11 @@ async function openFinder(store: Store) {
 }
 
 function scopeOf(pillars: readonly PillarRecord[]) {
-  return { pillars, sources: pillars.flatMap(sourcesIn).filter(({ recipe }) => recipe.per === 'minion') };
+  return {
+    pillars,
+    byName: Map.groupBy(pillars, ({ name }) => name),
+    sources: pillars.flatMap(sourcesIn).filter(({ recipe }) => recipe.per === 'minion'),
+  };
 }
 
 /** Returns the names that a merge of these scopes refers to, or none if the merge fails. */

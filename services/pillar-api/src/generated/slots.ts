@@ -89,10 +89,14 @@ export function sharedSlot(source: Source): Slot {
   return { source, place: source.pillar, stored: source.pillar, held: source.marker };
 }
 
-/** @param own the pillars of the minion's own scope */
-export function ownSlot(source: Source, { master, id }: MinionKey, own: readonly PillarRecord[]): Slot {
+/** @param own the pillars of the minion's own scope, by name */
+export function ownSlot(
+  source: Source,
+  { master, id }: MinionKey,
+  own: ReadonlyMap<string, readonly PillarRecord[]>,
+): Slot {
   const name = generatedNameOf(source.marker) ?? '';
-  const stored = own.find((pillar) => pillar.name === name && isGenerated(pillar));
+  const stored = own.get(name)?.find(isGenerated);
   const held = stored && (readOutline(stored.value)?.value as ValueObject);
   return { source, place: { ...minionTarget(id, master), name }, stored, held };
 }
