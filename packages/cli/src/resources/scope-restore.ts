@@ -25,7 +25,7 @@ export const scopeRestore = defineCommand({
       help: 'a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d',
     },
     pid: { value: 'PID', repeat: true, help: 'only this pillar; repeatable' },
-    'dry-run': { help: 'only run the checks and show what would change' },
+    'dry-run': { help: 'only show what would change, and warn if it would be refused' },
     ...YES_OPTION,
   },
   examples: [
@@ -42,6 +42,8 @@ export const scopeRestore = defineCommand({
     const preview = await readPreview(session, body);
     const blocked = preview.conflicts.length > 0;
     if (!session.json || options['dry-run'] || blocked) await showPlan(session, preview);
+    if (preview.refusal !== undefined)
+      session.out.note(`warning: this restore would be refused: ${preview.refusal}`);
     if (blocked) return EXIT.differs;
     if (options['dry-run']) return EXIT.ok;
     await confirm(`restore ${args.pillarenv} as shown`, options.yes);
@@ -97,6 +99,7 @@ function countOf(part: Part): number {
 
 function join(all: Part, part: Part): Part {
   return {
+    ...all,
     ...part,
     create: [...all.create, ...part.create],
     update: [...all.update, ...part.update],

@@ -128,6 +128,8 @@ export const zScopeRestored = z.strictObject({
   unchanged: int(),
   /** Any conflict blocks the whole restore. Use `pids` to exclude the conflicting pillars. */
   conflicts: z.array(z.strictObject({ pid: z.string(), name: z.string(), reason: z.enum(SCOPE_CONFLICTS) })),
+  /** In the first part of a dry run: the error that the same restore would be refused with. */
+  refusal: z.string().optional(),
   /** The cursor for the next part, if there is one. A part can be empty. */
   next_cursor: zCursor.nullable(),
 });
@@ -233,7 +235,7 @@ export const HISTORY_OPERATIONS = [
   }),
   operation('POST /scopes/restore', {
     summary:
-      'Restores a whole scope to an earlier state. A dry run checks and shows the changes, and returns the ETag that the restore requires',
+      'Restores a whole scope to an earlier state. A dry run shows the changes, says in `refusal` why they would be refused, and returns the ETag that the restore requires',
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,

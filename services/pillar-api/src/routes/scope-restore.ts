@@ -2,6 +2,7 @@ import {
   ColonnadeError,
   parseEnv,
   quantity,
+  restartCall,
   type zScopeRestore,
   type zScopeRestored,
 } from '@colonnade/contracts';
@@ -27,7 +28,7 @@ import type { Parts } from './parts.ts';
 
 type Asked = z.output<typeof zScopeRestore>;
 
-/** Limits on the number of parts that a dry run checks and the time it spends, so that it fits in one request. */
+/** Limits on the number of parts that are checked in advance, and on the time for it, so that it fits in one request. */
 const CHECKED_PARTS = 25;
 const CHECK_MS = 5000;
 
@@ -36,7 +37,7 @@ const CHECK_MS = 5000;
  * itself sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is restored in
  * parts, one transaction each, and each part's ETag is the next part's If-Match.
  */
-export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
+export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Route[] {
   return [
     implement('POST /scopes/restore', async ({ actor, body: asked, conditions, call }) => {
       const { dry_run: dryRun = false } = asked;
@@ -46,9 +47,19 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       const deps = { store: estate.store, kms, call };
       const part = await loadPart(deps, body);
       const { clock, changes, at } = part;
-      if (dryRun && body.cursor === undefined) await checkParts(estate, actor, deps, body, part);
-      if (dryRun) return answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
+      const isFirst = body.cursor === undefined;
+      if (dryRun) {
+        const refusal = isFirst
+          ? await checkParts(estate, actor, deps, body, part).catch(asRefusal)
+          : undefined;
+        const answer = answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
+        return { body: { ...answer.body, refusal } };
+      }
       const since = previewTick(conditions, pillarenv, clock);
+      if (isFirst && part.next !== null) {
+        await checkParts(estate, actor, deps, body, part);
+        deps.call = restartCall(config.requestBudgetMs, call);
+      }
       if (countOf(changes) === 0) return answerWith(body, part, { ...clock, tick: since });
       checkProposable(actor, part);
       checkFree(changes);
@@ -75,7 +86,13 @@ type Clock = { incarnation: string; tick: number };
  * the response instead of thrown.
  * @throws ColonnadeError any error that the restore would throw
  */
-async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked, first: ScopePart) {
+async function checkParts(
+  estate: Estate,
+  actor: Actor,
+  deps: Deps,
+  asked: Asked,
+  first: ScopePart,
+): Promise<undefined> {
   const endMs = performance.now() + CHECK_MS;
   const { pillarenv } = asked;
   const { at } = first;
@@ -102,6 +119,13 @@ async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked
     if (refusal !== undefined) throw refusal.error;
     if (i === 0 ? effects === undefined : performance.now() > endMs) return;
   }
+}
+
+/** A dry run reports a refusal instead of failing, because the restore may be forced or run by someone else. */
+function asRefusal(thrown: unknown): string {
+  if (thrown instanceof ColonnadeError && !thrown.retryable && thrown.code !== 'internal')
+    return thrown.message;
+  throw thrown;
 }
 
 /** @throws ColonnadeError `too_large` */

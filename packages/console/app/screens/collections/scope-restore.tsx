@@ -39,7 +39,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
     <Confirm
       title={`Put all pillars of ${showName(describeScope(pillarenv).name)} back`}
       action={`Save ${formatCount(count, 'change')}`}
-      onConfirm={count > 0 && !isBlocked ? save : undefined}
+      onConfirm={count > 0 && !isBlocked && plan?.refusal === undefined ? save : undefined}
       onCancel={onClose}
     >
       <label class="check">
@@ -68,6 +68,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
           This cannot be done in one step. Use <code>colonnade scope restore</code>.
         </p>
       )}
+      {plan?.refusal && <p class="alarm">This would be refused: {plan.refusal}</p>}
       <ActionError error={error} />
     </Confirm>
   );
