@@ -62,10 +62,10 @@ describe('exposure', () => {
   const lists = (query: string, row: string) =>
     waitFor(`${row} for ${query}`, async () => (await exposure(query)).includes(row));
 
-  test('refuses a name that no record has', async () => {
+  test('warns about a name that no record has', async () => {
     const answer = await ask(world.api, 'GET /exposure?user=Lead');
-    assert.equal(answer.status, 404);
-    assert.match(String(answer.detail), /no token, .* names the user Lead.* lead/u);
+    assert.deepEqual([answer.items, answer.next_cursor], [[], null]);
+    assert.match(String(answer.limits), /Warning: no token, .* names the user Lead.* lead/u);
     assert.deepEqual(await exposure('user=lead'), []);
   });
 

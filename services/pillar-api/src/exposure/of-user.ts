@@ -48,13 +48,12 @@ const READ: Record<Place['stage'], Stage> = {
   pillars: readHistories,
   deleted: readDeleted,
   proposals: readProposals,
-  records: requireRecord,
+  records: warnIfUnknown,
 };
 
 /**
  * Returns one page of the secrets that a user may know. A page ends once half of the request's time is spent.
- * @throws ColonnadeError `not_found` on the last page if no record names the user | `unprocessable` for an invalid
- * cursor | `unavailable`
+ * @throws ColonnadeError `unprocessable` for an invalid cursor | `unavailable`
  */
 export async function findForUser(deps: Deps, user: string, cursor: string | undefined): Promise<Found> {
   const keptMs = remainingMs(deps.call) / 2;
@@ -203,8 +202,8 @@ async function readProposals({ store, user, names, place, found }: Search): Prom
 }
 
 /** A misspelled name must not look like a user who knows nothing. */
-async function requireRecord(search: Search): Promise<string | undefined> {
-  const { user, tokens, place } = search;
+async function warnIfUnknown(search: Search): Promise<string | undefined> {
+  const { user, tokens, place, found } = search;
   if (place.isKnown) return undefined;
   const page = await readAudit(search, { user, limit: 1 });
   if (page?.items.length) return undefined;
@@ -214,7 +213,8 @@ async function requireRecord(search: Search): Promise<string | undefined> {
     similar === undefined ? 'Check the name with "colonnade token list"' : `Did you mean ${similar}?`;
   const unsearched = page === undefined ? ' (the audit log cannot be searched)' : '';
   const why = `no token, pillar, proposal or audit record names the user ${user}${unsearched}`;
-  throw new ColonnadeError('not_found', `${why}. ${advice}`, { field: 'user' });
+  found.limits.push(`Warning: ${why}. ${advice}`);
+  return undefined;
 }
 
 /** Returns undefined if there is no log to search. Other failures may be temporary, and must not shorten the list. */
