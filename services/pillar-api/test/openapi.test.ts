@@ -53,6 +53,25 @@ test('response schemas are open to new fields and values, and request bodies are
   assert.match(JSON.stringify(PATHS['/pillars']?.post?.requestBody), /"additionalProperties":false/u);
 });
 
+test('a response may have a new kind wherever it has one of several', () => {
+  const closed: string[] = [];
+  type Part = { const?: unknown; type?: string; anyOf?: Part[]; properties?: Record<string, Part> };
+  const visit = (part: Part, path: string): void => {
+    const last = part.anyOf?.findLast(({ type }) => type !== 'null');
+    for (const [key, field] of Object.entries(part.properties ?? {}))
+      if (typeof field.const === 'string' && !/\/(?:any|one)Of\/\d+$/u.test(path))
+        closed.push(`${path} ${key}`);
+    if ([last, ...Object.values(last?.properties ?? {})].some((one) => typeof one?.const === 'string'))
+      closed.push(path);
+    for (const [key, member] of Object.entries(part))
+      if (typeof member === 'object' && member !== null) visit(member as Part, `${path}/${key}`);
+  };
+  for (const [path, methods] of Object.entries(PATHS))
+    for (const { responses } of Object.values(methods)) visit(responses, path);
+  visit(buildOpenApi().components as Part, 'components');
+  assert.deepEqual(closed, []);
+});
+
 test('a new pillar links to its update operation, which requires If-Match', () => {
   assert.deepEqual(PATHS['/pillars']?.post?.responses[201]?.links?.putPillarsPid?.parameters, {
     'path.pid': '$response.body#/pid',

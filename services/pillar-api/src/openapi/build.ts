@@ -279,7 +279,7 @@ function schemaOf(schema: z.ZodType, adjust?: (part: Json) => void): Json {
 
 /** Like `schemaOf`, but open-ended, so that generated clients accept the fields and values that later releases add. */
 function responseSchemaOf(schema: z.ZodType): Json {
-  return schemaOf(schema, (part) => {
+  const result = schemaOf(schema, (part) => {
     if (part.additionalProperties === false) delete part.additionalProperties;
     // Open alternatives can overlap, which `oneOf` forbids.
     if (part.oneOf !== undefined) part.anyOf = part.oneOf;
@@ -289,6 +289,23 @@ function responseSchemaOf(schema: z.ZodType): Json {
     delete part.enum;
     delete part.type;
   });
+  openConstants(result);
+  return result;
+}
+
+/** Opens the sets that are written with `const`. Alternatives keep their kinds, and gain one for any other kind. */
+function openConstants(part: Json, isAlternative = false): void {
+  const constantsOf = ({ properties = {} }: Json) =>
+    Object.entries(properties as Record<string, Json>).filter(([, field]) => typeof field.const === 'string');
+  const { anyOf = [], ...others } = part as Json & { anyOf?: Json[] };
+  for (const one of anyOf) openConstants(one, true);
+  for (const member of Object.values(others))
+    if (typeof member === 'object' && member !== null) openConstants(member as Json);
+  const [key] = anyOf.flatMap(constantsOf)[0] ?? [];
+  if (key !== undefined)
+    anyOf.push({ type: 'object', properties: { [key]: { type: 'string' } }, required: [key] });
+  for (const [name, { const: value, type, ...rest }] of isAlternative ? [] : constantsOf(part))
+    (part.properties as Json)[name] = { ...rest, anyOf: [{ type, enum: [value] }, { type }] };
 }
 
 /** Replaces each `$name` placeholder in a body with the result of `lookUp`. */
