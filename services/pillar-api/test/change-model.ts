@@ -12,6 +12,8 @@ export type Pillar = {
   clock: number;
   value: unknown;
   outline?: unknown;
+  /** Tells the encryptions of a whole secret apart. Without it, they all count as the same secret. */
+  ciphertext?: string | undefined;
 };
 export type Minion = { master: string; id: string; collections: string[]; clock: number };
 
@@ -61,8 +63,8 @@ function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[
 /** Returns a minion's merged pillar, with each secret replaced by its identifier. */
 function merge({ pillars }: State, minion: Minion | undefined): Record<string, unknown> {
   const own = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
-  const contentOf = ({ outline, is_secret, pid, value }: Pillar) =>
-    outline ?? (is_secret ? SECRET + pid : value);
+  const contentOf = ({ outline, is_secret, pid, value, ciphertext = '' }: Pillar) =>
+    outline ?? (is_secret ? SECRET + pid + ciphertext : value);
   const fill = (value: unknown, trail: readonly string[]): unknown => {
     if (typeof value !== 'object' || value === null) return value;
     if (Array.isArray(value)) return value.map((item) => fill(item, trail));

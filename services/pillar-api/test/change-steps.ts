@@ -9,6 +9,7 @@ import {
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
+import type { EstateStore } from '@colonnade/estate-store';
 import { generatedCases, isSoakTest } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -32,7 +33,11 @@ export const RIGHTS = {
 } satisfies Record<string, Rights>;
 type Role = keyof typeof RIGHTS;
 
+/** A running pillar-api, two of its masters, and its store, which tells the clock without a request. */
+export type Stage = { world: ApiWorld; masters: readonly [string, string]; store: EstateStore };
+
 const REASON = { 'colonnade-reason': 'Testing' };
+const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 const SECRET = { '!secret': 'hunter2' };
 const FIRST = {
   main: { value: 'hunter2', is_secret: true },
@@ -116,6 +121,13 @@ const DOORS = [
   step('admin', 'deleteOwner', 'main'),
 ];
 
+/** A whole secret, and the target of a reference, move to a collection whose member has them already, and back. */
+const MOVES = (['issue', 'main'] as const).flatMap((name) => [
+  step('admin', 'move', name, 1),
+  step('admin', 'undo', name),
+  step('admin', 'move', name),
+]);
+
 export async function createClients(world: ApiWorld): Promise<Record<Role, ApiClient>> {
   return {
     admin: world.admin,
@@ -127,24 +139,22 @@ export async function createClients(world: ApiWorld): Promise<Record<Role, ApiCl
   };
 }
 
-/**
- * @param masters two existing masters
- * @param hookRuns grows each time the deletion hooks run
- */
-export async function checkRandomChanges(
-  world: ApiWorld,
-  masters: readonly [string, string],
-  hookRuns: readonly unknown[],
-): Promise<void> {
+/** @param hookRuns grows each time the deletion hooks run */
+export async function checkRandomChanges(stage: Stage, hookRuns: readonly unknown[]): Promise<void> {
+  const { world } = stage;
   const clients = await createClients(world);
   const run = async (steps: Step[]) => {
-    const scene = await openScene(world.admin, masters);
+    const scene = await openScene(stage);
     const watchSecrets = createSecretWatch();
     let before = await scene.read();
     const first = scene.clock();
     const expected: string[] = [];
     for (const one of steps) {
       const hooksBefore = hookRuns.length;
+      // Nothing records that two encryptions of a whole secret are equal, so a restore must report any other one.
+      const isRestore = one.kind === 'undo' || one.kind === 'restoreScope';
+      const forEffects = (state: State) => (isRestore ? withCiphertexts(stage, state) : state);
+      const earlier = await forEffects(before);
       const { isAccepted, mayBreak, foreseen } = await scene.take(one, clients[one.role]);
       const after = await scene.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
@@ -154,7 +164,7 @@ export async function checkRandomChanges(
       if (!mayBreak)
         assert.deepEqual(newlyFailing(before, after), [], 'a door that refuses has broken a merge');
       assert.equal(foreseen.isAccepted, isAccepted, 'the preview and the write disagree');
-      if (isAccepted) assertEffects(before, after, foreseen.effects);
+      if (isAccepted) assertEffects(earlier, await forEffects(after), foreseen.effects);
       const isImport = one.way === 'import' && (one.kind === 'write' || one.kind === 'copy');
       for (const subject of changedIn(before, after))
         expected.push(`${scene.clock()} ${isImport ? 'estate' : subject}`);
@@ -168,11 +178,17 @@ export async function checkRandomChanges(
       run,
     ),
     {
-      examples: [[[...BANNERS, ...DOORS]]],
-      numRuns: 1 + generatedCases(20),
+      examples: [[[...BANNERS, ...DOORS]], [MOVES]],
+      numRuns: 2 + generatedCases(20, 10),
       endOnFailure: true,
     },
   );
+}
+
+async function withCiphertexts({ store }: Stage, state: State): Promise<State> {
+  const stored = await store.pickPillars({ pid: state.pillars.map(({ pid }) => pid) });
+  const ciphertextOf = (pid: string) => Object(stored.find((one) => one.pid === pid)?.value).$enc?.ct_b64;
+  return { ...state, pillars: state.pillars.map((one) => ({ ...one, ciphertext: ciphertextOf(one.pid) })) };
 }
 
 /** Fails unless the effects match the difference that the model predicts. */
@@ -216,8 +232,7 @@ function readEvents({ bus }: ApiWorld, first: number, end: number): Promise<Set<
  * @param guard if given, protects the second collection. `approver` is a client of the user `lead`
  */
 export async function openScene(
-  admin: ApiClient,
-  masters: readonly [string, string],
+  { world: { admin }, masters, store }: Stage,
   guard?: { approver: ApiClient; trusted: string[] },
 ) {
   const ask = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
@@ -274,9 +289,9 @@ export async function openScene(
     return state;
   }
 
-  /** A restore preview, used to read the current clock and ETag. The unknown pid means that it can never be refused. */
+  /** A restore preview, used to read the current ETag. The unknown pid means that it can never be refused. */
   const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true, pids: [randomUUID()] };
-  const readClock = async () => Number((await ask('POST', '/scopes/restore', anyRestore)).clock);
+  const readClock = async () => (await store.snapshot(NOTHING)).clock.tick;
   let clock = await readClock();
   /** Makes one final write and returns its clock. */
   const end = async () => Number((await ask('POST', '/collections', { name: `${prefix}-end` })).clock);

@@ -3,8 +3,17 @@ import assert from 'node:assert/strict';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { createSecretWatch, findTouched } from './change-model.ts';
-import { anyStep, createClients, KINDS, openScene, RIGHTS, type Step, step } from './change-steps.ts';
-import { type ApiWorld, plain, sendPlain } from './support.ts';
+import {
+  anyStep,
+  createClients,
+  KINDS,
+  openScene,
+  RIGHTS,
+  type Stage,
+  type Step,
+  step,
+} from './change-steps.ts';
+import { plain, sendPlain } from './support.ts';
 
 const WAYS = ['route', 'force', 'import', 'proposal', 'approval', 'emergency'] as const;
 
@@ -22,11 +31,8 @@ const EXAMPLE = [
   step('ofMinions', 'deleteMinion', 'main', 1),
 ];
 
-/** @param masters two existing masters */
-export async function checkProtectedChanges(
-  world: ApiWorld,
-  masters: readonly [string, string],
-): Promise<void> {
+export async function checkProtectedChanges(stage: Stage): Promise<void> {
+  const { world } = stage;
   const clients = await createClients(world);
   const guard = { approver: await world.as(['viewer'], 'lead'), trusted: ['remover:deletions'] };
   const readLatest = async () => {
@@ -35,7 +41,7 @@ export async function checkProtectedChanges(
   };
   const passed = new Set<string>();
   const run = async (steps: Step[]) => {
-    const scene = await openScene(world.admin, masters, guard);
+    const scene = await openScene(stage, guard);
     const watchSecrets = createSecretWatch();
     let before = await scene.read();
     for (const one of steps) {
@@ -63,7 +69,7 @@ export async function checkProtectedChanges(
   };
   await fc.assert(fc.asyncProperty(fc.array(anyProtectedStep, { minLength: 12, maxLength: 12 }), run), {
     examples: [[EXAMPLE]],
-    numRuns: 1 + generatedCases(20),
+    numRuns: 1 + generatedCases(20, 3),
     endOnFailure: true,
   });
   assert.deepEqual(passed, new Set(['approval', 'emergency', 'trust']));

@@ -38,8 +38,10 @@ export type Question = {
   changed: ReadonlySet<string>;
   /** Skips comparing values. */
   onlyBroken: boolean;
-  /** Converts each layer, and produces exact rows: unmasked and uncut, for hashing rather than display. */
-  exactly?: Convert;
+  /** Replaces each layer before it is merged. */
+  convert?: Convert | undefined;
+  /** Produces rows that are unmasked and uncut, for hashing rather than display. */
+  isExact?: boolean;
 };
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
@@ -74,9 +76,16 @@ type Group = {
 /** The groups that one minion belongs to, starting with the group for `auto`. */
 export type Groups = readonly Group[];
 
-export function createComparer({ sides, names, graphs, changed, onlyBroken, exactly }: Question) {
-  const merge = createMerger(exactly);
-  const isExact = exactly !== undefined;
+export function createComparer({
+  sides,
+  names,
+  graphs,
+  changed,
+  onlyBroken,
+  convert,
+  isExact = false,
+}: Question) {
+  const merge = createMerger(convert);
   const byMemberships = new Map<string, Groups>();
   const byScopes = new Map<string, Group>();
   const ofGrains = follow(graphs, 'referrers', [GRAINS]).intersection(names);

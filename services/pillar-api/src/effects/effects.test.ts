@@ -10,9 +10,10 @@ import {
   isHidden,
   layeredKeys,
   mergeScopes,
+  type Resolution,
   resolveScopes,
 } from '@colonnade/merge';
-import { fromPlain, toPlain } from '@colonnade/value';
+import { fromPlain, orderedText, toPlain } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
@@ -210,6 +211,58 @@ test('secrets are masked, and so is a value that becomes one', async () => {
     ['changed'],
   );
   assert.deepEqual(await secretsOf(join('c', [])), ['lost']);
+});
+
+test('a whole secret that only moves does not change, although it is encrypted again', async () => {
+  const encrypted = (ct_b64: string) => fromPlain({ $enc: { ct_b64 } });
+  const record = { ...draft('eu', 'key', 0), value: encrypted('b2xk'), isSecret: true };
+  await using estate = await openEstate(
+    { kind: 'pillar.create', record },
+    create('web', 'app', { '!secret-ref': 'key' }),
+  );
+  const place = { ...targetOf('base'), name: 'key' };
+  const move = {
+    kind: 'pillar.move',
+    pid: record.pid,
+    expectTick: 1,
+    place,
+    value: encrypted('bmV3'),
+  } as const;
+  const secretsOf = async (mutation: Mutation) =>
+    (await estate.effects(mutation)).changes.map(({ path, secret }) => `${path} ${secret}`).sort();
+  assert.deepEqual(await secretsOf(move), ['key gained']);
+  assert.deepEqual(await secretsOf({ ...move, isSecret: true }), [
+    'app changed',
+    'key changed',
+    'key gained',
+  ]);
+});
+
+test('reordered keys are not a changed secret, and do not show a value that becomes one', () => {
+  const rowsOf = (before: object, after: object) => {
+    const [was, is] = [before, after].map(
+      (one) => ({ value: fromPlain(one), isSecret: true, isMarked: true }) as Resolution,
+    );
+    return diffName('db', was, is).rows.map(({ shown }) => [
+      shown.path,
+      orderedText(shown.before ?? null),
+      shown.secret,
+    ]);
+  };
+  const [password, other] = [{ $enc: { stamp: 'a' } }, { $enc: { stamp: 'b' } }];
+  const masked = `{"user":"shop","password":"${SECRET_MASK}"}`;
+  assert.deepEqual(rowsOf({ user: 'shop', password }, { password, user: 'shop' }), [
+    ['db', masked, undefined],
+  ]);
+  for (const [old, secret] of [
+    [other, 'changed'],
+    ['hunter2', 'gained'],
+    [{ was: 'hunter2' }, 'gained'],
+  ])
+    assert.deepEqual(rowsOf({ user: 'shop', password: old }, { password, user: 'shop' }), [
+      ['db:password', `"${SECRET_MASK}"`, secret],
+      ['db', masked, undefined],
+    ]);
 });
 
 test('rejects a change that breaks the pillar of an existing or new minion', async () => {

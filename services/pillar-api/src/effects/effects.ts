@@ -220,8 +220,13 @@ async function compareAll(
     schemas: held.sides[i],
   }));
   const question = { sides, names, graphs, changed: fromNothing ? shared : changed, onlyBroken };
-  const comparer = createComparer(question);
-  const exact = watcher && createComparer({ ...question, exactly: watcher.identify });
+  // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
+  const asShown = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
+  const comparer = createComparer({
+    ...question,
+    convert: change.reencrypted.size > 0 ? asShown : undefined,
+  });
+  const exact = watcher && createComparer({ ...question, convert: watcher.identify, isExact: true });
   const watch = (member: Member, shown: Outcome[], own?: Both<Scope>, grains?: Both<ValueObject>) => {
     if (exact === undefined || !watcher?.wants(member)) return;
     const groups = exact.groupsOf(member.collections, member.minion.master);

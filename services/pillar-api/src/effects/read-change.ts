@@ -1,4 +1,4 @@
-import { collectionEnv, MERGE_OPTIONS } from '@colonnade/contracts';
+import { collectionEnv, isWholeSecret, MERGE_OPTIONS } from '@colonnade/contracts';
 import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, createCollectionTree, grainsOf } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -22,6 +22,8 @@ import { inPieces } from './pieces.ts';
 /** The changes that a set of mutations makes to one snapshot of the estate. */
 export type EstateChange = {
   pillars: PillarChanges;
+  /** Maps each whole secret that only moves, as it will be stored, to a copy with its earlier ciphertext. */
+  reencrypted: ReadonlyMap<PillarRecord, PillarRecord>;
   fleets: Both<Fleet>;
   /** The changed minions before and after, keyed by `master/id`. */
   minions: Both<ReadonlyMap<string, Minion | undefined>>;
@@ -95,7 +97,24 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
   const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? one.record : []));
   const grains = new Map(sent.map((one) => [keyOf(one), grainsOf(one)]));
   if (grains.size > 0) names.add(GRAINS);
-  return { pillars, fleets, minions, grains, movesScopes: moved.length + envs.length > 0, names: [...names] };
+  const movesScopes = moved.length + envs.length > 0;
+  const reencrypted = findReencrypted(mutations, pillars);
+  return { pillars, reencrypted, fleets, minions, grains, movesScopes, names: [...names] };
+}
+
+function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {
+  // Only a move from a repository's files has `isSecret`, and that move may change the value too.
+  const moves = mutations.filter((one) => one.kind === 'pillar.move' && one.isSecret === undefined);
+  const pids = new Set(moves.map(pidOf));
+  const earlier = new Map(
+    removed.filter((one) => pids.has(one.pid) && isWholeSecret(one)).map((one) => [one.pid, one.value]),
+  );
+  return new Map(
+    added.flatMap((one) => {
+      const value = earlier.get(one.pid);
+      return value === undefined ? [] : [[one, { ...one, value }] as const];
+    }),
+  );
 }
 
 export async function readMinions(

@@ -1,8 +1,16 @@
 import { hash } from 'node:crypto';
 import { type Change, type Effects, SECRET_MASK } from '@colonnade/contracts';
 import { isStandIn, type Resolution } from '@colonnade/merge';
-import { entriesOf, isMapping, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { outlineOf, plainOf, type Step, writeReference } from '@colonnade/value/outline';
+import {
+  entriesOf,
+  isMapping,
+  objectOf,
+  orderedText,
+  type Value,
+  type ValueObject,
+  valuesIdentical,
+} from '@colonnade/value';
+import { isMarker, outlineOf, plainOf, type Step, writeReference } from '@colonnade/value/outline';
 import { diffValues, everyChange } from '../history/diff.ts';
 
 /** A difference in a minion's pillar. Equal differences have the same key. */
@@ -50,10 +58,11 @@ function comparable({ value, isSecret, isMarked }: Resolution): Value {
 function rowOf(path: string, { before, after }: Pick<Change, 'before' | 'after'>): Row {
   const [had, has] = [before, after].map(holdsSecret);
   const shown: Row['shown'] = { path };
-  // Mask the old value too, since it may be the one that is becoming secret.
-  if (before !== undefined) shown.before = has ? SECRET_MASK : masked(before);
+  if (before !== undefined) shown.before = maskedBefore(before, after);
   if (after !== undefined) shown.after = masked(after);
-  if (had || has) shown.secret = had && has ? 'changed' : has ? 'gained' : 'lost';
+  // Two mappings share a row only if their keys were reordered. A field that also changed has a row of its own.
+  const isReordered = hasFields(before) && hasFields(after);
+  if ((had || has) && !isReordered) shown.secret = had && has ? 'changed' : has ? 'gained' : 'lost';
   const text = orderedText(objectOf(Object.entries(shown) as [string, Value][]));
   return { key: hash('sha256', text), bytes: text.length, shown };
 }
@@ -76,6 +85,22 @@ function holdsSecret(value: Value | undefined): boolean {
 function masked(outline: Value): Value {
   const shown = replace(outline, (part) => (isSecretText(part) ? SECRET_MASK : undefined));
   return plainOf(shown) ?? shown;
+}
+
+/** Also masks the parts of an old value that may be becoming secret. */
+function maskedBefore(before: Value, after: Value | undefined): Value {
+  const hide = (was: Value, is: Value | undefined): Value => {
+    if (is === undefined || !holdsSecret(is) || valuesIdentical(was, is)) return was;
+    if (!hasFields(was) || !hasFields(is)) return SECRET;
+    return objectOf(
+      entriesOf(was).map(([key, part]) => [key, hide(part, Object.hasOwn(is, key) ? is[key] : undefined)]),
+    );
+  };
+  return masked(hide(before, after));
+}
+
+function hasFields(value: Value | undefined): value is ValueObject {
+  return isMapping(value) && !isMarker(value);
 }
 
 function replace(value: Value, by: (part: Value) => Value | undefined): Value {

@@ -1,0 +1,16 @@
+import { route } from '@colonnade/bus';
+import { hooksRun } from '@colonnade/contracts';
+import type { ApiWorld } from './support.ts';
+
+/** Answers in place of hook-runner, and returns a list that gains the subject of each run of the deletion hooks. */
+export async function serveHooks({ bus }: ApiWorld): Promise<string[]> {
+  const subjects: string[] = [];
+  const run = route(hooksRun, async ({ subject }) => {
+    subjects.push(subject);
+    return { status: 'ok' as const, results: [], not_run: [] };
+  });
+  await (await bus.as('hook-runner')).serve({ name: 'hook-runner', version: '0.0.0', description: 'test' }, [
+    run,
+  ]);
+  return subjects;
+}

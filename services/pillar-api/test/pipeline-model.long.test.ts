@@ -1,0 +1,33 @@
+// Compares random sequences of changes with the model in change-model.ts.
+import { after, before, test } from 'node:test';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import { checkRandomChanges, type Stage } from './change-steps.ts';
+import { serveHooks } from './deletion-hooks.ts';
+import { checkProtectedChanges } from './protected-steps.ts';
+import { startWorld } from './support.ts';
+
+const owned = new AsyncDisposableStack();
+let stage: Stage;
+let hookRuns: string[];
+before(async () => {
+  const env = {
+    DELETION_HOOKS: 'required',
+    DENIALS_PER_MINUTE: '10000',
+    REQUEST_BUDGET_MS: '30000',
+    LOG_LEVEL: 'warn',
+  };
+  const world = owned.use(await startWorld({ env }));
+  hookRuns = await serveHooks(world);
+  const masters = ['east', 'west'] as const;
+  for (const id of masters) await world.admin.call('POST', '/masters', fromPlain({ id }));
+  await world.admin.call('PUT', '/review', fromPlain({ enabled: true }), { 'if-match': '*' });
+  stage = { world, masters, store: owned.use(await openSqliteStore({ path: world.storePath })) };
+});
+after(() => owned.disposeAsync());
+
+test('random changes by random roles match the model, and leave no trace when rejected', () =>
+  checkRandomChanges(stage, hookRuns));
+
+test('random changes reach a protected minion only by approval, trust or a recorded emergency', () =>
+  checkProtectedChanges(stage));

@@ -1,0 +1,1 @@
+import './pipeline-model.long.test.ts';
