@@ -34,3 +34,20 @@ test("--force applies to a command's writes, not its reads", async () => {
   for (const force of [true, false]) await command.run(session, { args: {}, options: { force } });
   assert.deepEqual(queries, [undefined, { force: 'true' }, undefined, undefined]);
 });
+
+test('--force keeps the rest of a query', async () => {
+  const command = withForce(
+    defineCommand({
+      path: 'pillar undo',
+      summary: '',
+      examples: [],
+      async run({ api }) {
+        await api().call('DELETE /pillars/:pid', { params: { pid: 'p' }, query: { other: 'kept' } as never });
+      },
+    }),
+  );
+  const queries: unknown[] = [];
+  const api = { call: async (_: string, { query }: { query?: unknown }) => void queries.push(query) };
+  await command.run({ api: () => api as unknown as Api } as Session, { args: {}, options: { force: true } });
+  assert.deepEqual(queries, [{ other: 'kept', force: 'true' }]);
+});

@@ -22,7 +22,7 @@ export function withForce(command: Command): Command {
 
 function forcing(api: Api): Api {
   const forced = <R extends { query?: unknown } | undefined>(name: string, request: R): R =>
-    FORCEABLE.has(name) ? { ...request, query: { force: 'true' } } : request;
+    FORCEABLE.has(name) ? { ...request, query: { ...Object(request?.query), force: 'true' } } : request;
   return {
     ...api,
     call: (name, request) => api.call(name, forced(name, request)),
