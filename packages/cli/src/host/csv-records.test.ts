@@ -76,3 +76,19 @@ test('a secret that loses its apostrophe gets a warning', () => {
     [2],
   );
 });
+
+test('a cell with !secret is refused unless it is secret or text, and other markers get a warning', () => {
+  const read = (row: string) => recordsFromCsv(`target;name;value;secret;type\nroot;smtp;${row}`);
+  for (const cell of ['!secret hunter2', 'password: !secret hunter2']) {
+    const { records, problems } = read(cell);
+    assert.deepEqual(records, []);
+    assert.match(problems[0]?.reason ?? '', /would stay readable.*"secret" column/u);
+    assert.doesNotMatch(JSON.stringify(problems), /hunter2/u);
+  }
+  for (const row of ['!secret hunter2;;text', 'Hello!'])
+    assert.deepEqual([read(row).problems, read(row).notes], [[], []]);
+  for (const row of ['!ref db:host', '!secret hunter2;yes']) {
+    assert.equal(read(row).records.length, 1);
+    assert.match(read(row).notes[0]?.reason ?? '', /^warning: .* is stored as text/u);
+  }
+});

@@ -5,6 +5,7 @@ import {
   describeRespelling,
   isPlainText,
   readTyped,
+  tagsIn,
   type Value,
   ValueError,
   type ValueObject,
@@ -202,6 +203,13 @@ function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): V
     if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a space');
     const [, why] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (why !== undefined) throw doubt(why);
+    const tags = tagsIn(cell);
+    if (tags.includes('!secret') && !isSecret)
+      throw doubt(
+        'has a !secret that would stay readable, so remove the tag and put "yes" in a "secret" column',
+      );
+    if (tags.length > 0)
+      warn('the value is stored as text, because a table cannot hold markers such as !ref');
     return cell;
   }
   try {
