@@ -185,3 +185,36 @@ test('an approval is reported even if the apply after it is refused', async () =
     /Your approval is recorded/u,
   );
 });
+
+test('a proposal shows first which minions would get no pillar', async () => {
+  const who = { count: 1, minions: ['east/shop-2'], new_minion: false };
+  const shown = await shownFor('proposal get p1', {
+    ...PROPOSAL,
+    state: 'open',
+    expires_at: '2999-01-01T00:00:00.000Z',
+    digest: 'a'.repeat(64),
+    may: { approve: false, apply: false, close: false },
+    problems: [],
+    notes: [],
+    needs: [],
+    effects: {
+      affected: 1,
+      changes: [{ ...who, path: 'redis', before: 'cache-1' }],
+      broken: [{ ...who, path: 'sessions:store', reason: 'redis:host does not exist' }],
+      more: false,
+    },
+  });
+  assert.match(
+    shown,
+    /would get no pillar at all\s+! sessions:store +redis:host does not exist +east\/shop-2.*Effects on/su,
+  );
+});
+
+test('the dry run of a restore that would be refused shows its changes, warns and succeeds', async () => {
+  const changes = { create: [], update: [{ pid: 'p', name: 'link', version: 1 }], delete: [], conflicts: [] };
+  const preview = { ...changes, at: 1, unchanged: 0, next_cursor: null, refusal: 'it breaks a reference' };
+  assert.match(
+    await shownFor('scope restore base --at 1 --dry-run', preview),
+    /update +link.*warning: this restore would be refused: it breaks a reference/su,
+  );
+});

@@ -125,16 +125,22 @@ export function viewChanges(
   ];
 }
 
-/** Builds the sections of an import's preview, which goes ahead even if it breaks references. */
-export function viewEffects(effects: Effects, outcome: Plan['outcome']): PlanView['sections'] {
-  const broken = effects.broken.map((row) => ({
+/** Builds the section for a change that goes ahead even if it breaks references, such as an import or a membership. */
+export function viewBroken({ effects }: Pick<PlacedPlan, 'effects'>): PlanView['sections'] {
+  const rows = (effects?.broken ?? []).map((row) => ({
     cells: [`! ${pathText(row)}`, escapeLine(row.reason), describeWho(row)],
     diff: [],
   }));
   return [
-    { title: 'Broken references', lines: aligned(broken), more: 0 },
-    ...viewChanges({ effects, outcome }, { values: true }),
-  ].filter(({ lines }) => lines.length > 0);
+    { title: 'Broken references: these minions would get no pillar at all', lines: aligned(rows), more: 0 },
+  ];
+}
+
+/** Builds the sections of an import's preview. */
+export function viewEffects(effects: Effects, outcome: Plan['outcome']): PlanView['sections'] {
+  return [...viewBroken({ effects }), ...viewChanges({ effects, outcome }, { values: true })].filter(
+    ({ lines }) => lines.length > 0,
+  );
 }
 
 /** Formats pillars that have no earlier side to compare with, so their secrets are not necessarily new. */

@@ -13,7 +13,14 @@ import { apiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { checkDigest } from '../files/digest.ts';
-import { planText, viewChanges, viewSecrets, viewWholePillars, warningOf } from '../files/plan-view.ts';
+import {
+  planText,
+  viewBroken,
+  viewChanges,
+  viewSecrets,
+  viewWholePillars,
+  warningOf,
+} from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, showLines, textOf } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -176,6 +183,7 @@ async function showProposal(
       lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`),
       more: 0,
     },
+    ...viewBroken(plan),
     ...viewSecrets(plan),
     ...viewChanges(plan, { values: true }),
     ...viewNewlyProtected(plan),
@@ -267,7 +275,7 @@ function summaryOf(proposal: Proposal, plan: ProposalPlan): string {
     .filter((one) => one.digest === digest && one.reason !== undefined)
     .map(({ by, at, reason }) => escapeLine(`${by} approved it at ${at}: ${reason}`));
   const reach =
-    effects?.affected === 0 && notes.length === 0
+    effects?.affected === 0 && effects.broken.length + notes.length === 0
       ? ['It does not change the pillar of any current minion.']
       : [];
   return [
