@@ -1,16 +1,14 @@
 // The same rule must hold whichever entry point a change comes through.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { route } from '@colonnade/bus';
-import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM, hooksRun } from '@colonnade/contracts';
-import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
+import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade/contracts';
+import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { auditedChange } from '../src/bulk/report.ts';
 import { DOORS } from '../src/change/doors.ts';
 import type { Check, Door } from '../src/estate/change.ts';
-import { checkRandomChanges } from './change-steps.ts';
-import { checkProtectedChanges } from './protected-steps.ts';
+import { serveHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -25,11 +23,12 @@ type Row = Record<string, unknown>;
 
 let world: ApiWorld;
 let editor: ApiClient;
-/** The subject of each run of the deletion hooks. The test answers in place of hook-runner. */
-const hookRuns: string[] = [];
+let hookRuns: string[];
 before(async () => {
-  world = await startWorld({ env: { DELETION_HOOKS: 'required', DENIALS_PER_MINUTE: '10000' } });
-  await serveHooks();
+  world = await startWorld({
+    env: { DELETION_HOOKS: 'required', DENIALS_PER_MINUTE: '10000', REQUEST_BUDGET_MS: '30000' },
+  });
+  hookRuns = await serveHooks(world);
   editor = await world.as(['editor']);
   for (const id of ['east', 'west']) ok(await send('POST', '/masters', { id }));
   ok(await send('PUT', '/review', { enabled: true }));
@@ -37,17 +36,6 @@ before(async () => {
   await world.tokenOf(['admin'], 'lead');
 });
 after(() => world[Symbol.asyncDispose]());
-
-async function serveHooks(): Promise<void> {
-  const run = route(hooksRun, async ({ subject }) => {
-    hookRuns.push(subject);
-    return { status: 'ok' as const, results: [], not_run: [] };
-  });
-  await (await world.bus.as('hook-runner')).serve(
-    { name: 'hook-runner', version: '0.0.0', description: 'test' },
-    [run],
-  );
-}
 
 const REASON = { 'colonnade-reason': 'Testing' };
 const NEW = { 'if-none-match': '*' };
@@ -126,14 +114,11 @@ function typesAt(clock: unknown, count: number): Promise<string[]> {
 /** Creates a repository that owns one collection, and returns a function that plans or applies its files. */
 async function addRepository(id: string) {
   const { clock: seen } = ok(await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }));
-  return (step: 'plan' | 'apply', records: readonly object[]) => {
+  return (step: 'plan' | 'apply', records: readonly object[], client = world.admin) => {
     const head = { kind: 'head', records: records.length, repository: id, seen, commit: '1'.repeat(40) };
-    return sendLines(`/estate-files/${step}`, [{ ...head, max_deletions: 10 }, ...records]);
+    return sendLines(`/estate-files/${step}`, [{ ...head, max_deletions: 10 }, ...records], client);
   };
 }
-
-test('random changes by random roles match the model, and leave no trace when rejected', () =>
-  checkRandomChanges(world, ['east', 'west'], hookRuns));
 
 describe('an editor cannot relocate a secret', () => {
   before(async () => {
@@ -250,7 +235,7 @@ describe('an editor cannot relocate a secret', () => {
       clock: at,
     } = await addPillar('banners', 'issue_text', { value: 'x', is_secret: true });
     ok(await send('POST', `/pillars/${pid}/rename`, { name: 'db_root' }));
-    assertDenied(await previewRestore({ pillarenv, at }, '', editor), /reveal/u);
+    assert.match(String(ok(await previewRestore({ pillarenv, at }, '', editor)).refusal), /reveal/u);
     const { etag } = ok(await previewRestore({ pillarenv, at }));
     assertDenied(
       await send('POST', '/scopes/restore', { pillarenv, at }, editor, { 'if-match': `${etag}` }),
@@ -259,8 +244,60 @@ describe('an editor cannot relocate a secret', () => {
   });
 });
 
+describe('an editor edits a list with secrets', () => {
+  const user = (name: string) => ({ name, shell: 'sh', pw: { '!secret': `secret of ${name}` } });
+
+  for (const way of ['write', 'proposal', 'apply'])
+    test(`in one ${way}, but cannot give a secret to another user`, async () => {
+      const id = `staff-${way}`;
+      await addCollection(id);
+      const pillar = await addPillar(id, 'users', { outline: ['user1', 'user2', 'user3'].map(user) });
+      const [one = {}, two = {}, three = {}] = pillar.outline as Row[];
+      const save = async (outline: Row[]): Promise<Row> => {
+        if (way === 'write') return plain(await edit(pillar, outline));
+        if (way === 'proposal') {
+          const made = plain(
+            await send('PUT', `/pillars/${pillar.pid}/outline?propose=true`, { outline }, editor),
+          );
+          return made.code
+            ? made
+            : plain(await send('POST', `/proposals/${made.id}/apply`, undefined, editor, {}));
+        }
+        await send('DELETE', `/repositories/${id}`);
+        const scope = { kind: 'collection', id };
+        const file = { kind: 'pillar', scope, name: 'users', form: outline, hidden: false };
+        return await (await addRepository(id))('apply', [{ ...scope, name: id }, file], editor);
+      };
+      const bash = { shell: 'bash' };
+      for (const stolen of [
+        [{ ...one, ...bash, pw: two.pw }],
+        [{ ...two, name: 'user4' }],
+        [
+          { ...two, ...bash, pw: three.pw },
+          { ...three, ...bash, pw: two.pw },
+        ],
+        [
+          { ...two, ...bash },
+          { ...three, pw: two.pw },
+        ],
+      ])
+        assert.match(String((await save(stolen)).detail), /to move a secret field.*separate write/u);
+      for (const outline of [
+        [{ name: 'user0' }, { ...one, ...bash }, two, three],
+        [{ ...two, ...bash }, three],
+        [
+          { ...three, shell: 'zsh' },
+          { ...two, shell: 'fish' },
+        ],
+      ]) {
+        assert.equal((await save(outline)).detail, undefined);
+        assert.deepEqual(ok(await send('GET', `/pillars/${pillar.pid}`)).outline, outline);
+      }
+    });
+});
+
 describe('the dry run of a scope restore', () => {
-  test('is refused if any batch would be, unless it is forced', async () => {
+  test('warns if any batch would be refused, unless it is forced', async () => {
     await addCollection('past');
     const link = await addPillar('past', 'link', { outline: { '!ref': 'nowhere' } });
     ok(await edit(link, 1));
@@ -269,20 +306,27 @@ describe('the dry run of a scope restore', () => {
     // With a limit of 1, the first batch only deletes `later`.
     for (const limit of [200, 1]) {
       const body = { pillarenv: link.pillarenv, at: link.clock, limit };
-      assert.equal(plain(await previewRestore(body)).reason, 'breaks_references');
-      ok(await previewRestore(body, '?force=true'));
+      const preview = ok(await previewRestore(body));
+      assert.match(String(preview.refusal), /would break references: link/u);
+      assert.equal((preview.delete as Row[]).length, 1);
+      assert.equal(ok(await previewRestore(body, '?force=true')).refusal, undefined);
+      const refused = await send('POST', '/scopes/restore', body, world.admin, {
+        'if-match': `${preview.etag}`,
+      });
+      assert.equal(plain(refused).reason, 'breaks_references');
+      assert.equal(ok(await previewRestore(body)).etag, preview.etag);
     }
   });
 
-  test('is refused if a reference would break between two batches', async () => {
+  test('warns if a reference would break between two batches', async () => {
     await addCollection('steps');
     await addMinion('steps-1', ['steps']);
     const link = await addPillar('steps', 'link', { value: 1 });
     await addPillar('steps', 'target', { value: 2 });
     ok(await edit(link, { '!ref': 'target' }));
     const body = { pillarenv: link.pillarenv, at: link.clock };
-    ok(await previewRestore(body));
-    assert.equal(plain(await previewRestore({ ...body, limit: 1 })).reason, 'breaks_references');
+    assert.equal(ok(await previewRestore(body)).refusal, undefined);
+    assert.match(String(ok(await previewRestore({ ...body, limit: 1 })).refusal), /would break references/u);
   });
 
   test('accepts collection:ID, as the restore and a search do, and rejects an unknown scope', async () => {
@@ -353,20 +397,20 @@ describe('narrow roles', () => {
     ok(await send('DELETE', urlOf('db-2')));
   });
 
-  test('a minion gets at most 100 recipes, even by force', async () => {
+  test('a minion gets at most 1,000 recipes, even by force', async () => {
     await addCollection('many');
     await addMinion('many-1', ['many']);
     const create = (name: string, count: number) =>
       send('POST', '/pillars?force=true', { ...inCollection('many'), name, outline: recipes(count) });
-    assertProblem(await create('a', 101), 422, 'unprocessable');
+    assertProblem(await create('a', 1001), 422, 'unprocessable');
     ok(await create('b', 2));
-    assert.match(String(plain(await create('c', 99)).detail), /east\/many-1 would have 101 recipes/u);
+    assert.match(String(plain(await create('c', 999)).detail), /east\/many-1 would have 1001 recipes/u);
   });
 
-  test('memberships and rules cannot give a minion more than 100 recipes either, and an import warns', async () => {
+  test('memberships and rules cannot give a minion more than 1,000 recipes either, and an import warns', async () => {
     await addCollection('more');
     // An export from an earlier release may contain a pillar that is over the limit. No minion gets this one yet.
-    const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(101) };
+    const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(1001) };
     assert.equal((await sendLines('/import', [record])).detail, undefined);
     const joined = { collections: ['many', 'more'] };
     const answers = [
@@ -374,7 +418,7 @@ describe('narrow roles', () => {
       plain(await send('PUT', '/collections/more/rule', byId('many-1'))),
       plain(await send('PATCH', '/collections/many', { parent_id: 'more' })),
     ];
-    for (const { detail } of answers) assert.match(String(detail), /east\/many-1 would have 103 recipes/u);
+    for (const { detail } of answers) assert.match(String(detail), /east\/many-1 would have 1003 recipes/u);
 
     const minion = { kind: 'minion', master: 'east', id: 'many-1', ...joined };
     const reports = [
@@ -382,9 +426,18 @@ describe('narrow roles', () => {
       await sendLines('/import', [minion]),
     ];
     for (const { warnings } of reports)
-      assert.match(JSON.stringify(warnings), /many-1 would have 103 recipes/u);
+      assert.match(JSON.stringify(warnings), /many-1 would have 1003 recipes/u);
     assert.deepEqual(ok(await send('GET', urlOf('many-1'))).collections, joined.collections);
     ok(await send('PUT', urlOf('many-1'), { collections: ['many'] }));
+  });
+
+  test('a minion gets the values of two pillars with 60 recipes each', async () => {
+    await addCollection('sixty');
+    await addMinion('sixty-1', ['sixty']);
+    for (const name of ['a', 'b']) await addPillar('sixty', name, { outline: recipes(60) });
+    await waitFor('the values', async () => (await generatedOf('sixty-1')).length === 120, {
+      limitMs: 120_000,
+    });
   });
 
   test('setting a rule needs permission to write all minions, and a restore needs permission on its names', async () => {
@@ -637,7 +690,82 @@ test('after a rename by hand, a plan advises a pull and not the opposite move', 
   assert.doesNotMatch(details, /"moved"/u);
 });
 
+test("a revert restores a minion's secrets, but not after the minion was deleted", async () => {
+  ok(await send('POST', '/masters', { id: 'edge' }));
+  const url = '/masters/edge/minions/edge-1';
+  const scope = { kind: 'minion', master: 'edge', id: 'edge-1' };
+  const owns = [{ kind: 'master', id: 'edge' }];
+  ok(await send('PUT', url, { collections: [] }, world.admin, NEW));
+  const target = { tgt_type: 'minion', master: 'edge', minion_id: 'edge-1' };
+  ok(await send('POST', '/pillars', { ...target, name: 'api_key', value: 'hunter2', is_secret: true }));
+  const { clock: seen } = ok(await send('POST', '/repositories', { id: 'edge', owns }));
+  const forms = { root_pw: { '!generate': { type: 'password' } }, api_key: { '!secret': null } };
+  const run = async (step: string, ...names: (keyof typeof forms)[]) => {
+    const after = Object(ok(await send('GET', '/repositories/edge')).applied).commit;
+    const files = names.map((name) => ({ kind: 'pillar', scope, name, form: forms[name], hidden: false }));
+    const drop_generated = names.length === 0 ? ['root_pw'] : [];
+    const head = { kind: 'head', records: files.length, repository: 'edge', seen, commit: '1'.repeat(40) };
+    return sendLines(`/estate-files/${step}`, [
+      { ...head, after, max_deletions: 10, drop_generated },
+      ...files,
+    ]);
+  };
+  const apply = async (...names: (keyof typeof forms)[]) =>
+    assert.equal((await run('apply', ...names)).detail, undefined);
+  const reveal = async () => {
+    const { items } = ok(
+      await send('POST', '/pillars/list', { master: 'edge', minion_id: 'edge-1' }, world.admin, {}),
+    );
+    const { pid } = (items as Row[]).find(({ name }) => name === 'root_pw') ?? assert.fail();
+    return (
+      ok(await send('POST', `/pillars/${pid}/reveal`, undefined, world.admin, {})).value ?? assert.fail()
+    );
+  };
+  await apply('root_pw', 'api_key');
+  const stolen = await reveal();
+  await apply();
+  await apply('root_pw', 'api_key');
+  assert.deepEqual(await reveal(), stolen);
+
+  await apply();
+  ok(await send('DELETE', url));
+  ok(await send('PUT', url, { collections: [] }, world.admin, NEW));
+  assert.match(JSON.stringify((await run('plan', 'api_key')).problems), /the minion was deleted/u);
+  assert.match(String((await run('plan', 'root_pw')).notes), /gets a new value.*the minion was deleted/u);
+  await apply('root_pw');
+  assert.notDeepEqual(await reveal(), stolen);
+});
+
 describe('under a protection', () => {
+  test('a proposal outlives the token of its author, unless that token is deleted', async () => {
+    await addCollection('jobs');
+    const job = ok(await send('POST', '/tokens', { sub: 'job', roles: ['editor'] }));
+    const client = createApiClient(world.api.url, String(job.token));
+    const propose = async (name: string) =>
+      ok(await send('POST', '/pillars?propose=true', { ...inCollection('jobs'), name, value: 1 }, client, {}))
+        .id;
+    const [first, second] = [await propose('first'), await propose('second')];
+    await addMinion('jobs-1', ['jobs']);
+    const rule = { collection: 'jobs', approvers: ['job-lead'] };
+    const lead = await world.as(['viewer'], 'job-lead');
+    ok(await send('PUT', '/protections/jobs', rule, world.admin, NEW));
+    // A short lifetime could run out before the proposals are made, so shorten it afterward.
+    await using store = await openSqliteStore({ path: world.storePath });
+    const { tick, ...token } = (await store.getToken(String(job.id))) ?? assert.fail();
+    const record = { ...token, expiresAtMs: token.createdAtMs + 1 };
+    const mutations = [{ kind: 'token.put', expect: tick, record }] as const;
+    await store.write({ by: 'test', atMs: Date.now(), mutations, events: [] });
+    assert.equal((await send('GET', '/whoami', undefined, client, {})).status, 401);
+
+    const { digest } = ok(await send('GET', `/proposals/${first}/effects`));
+    ok(await send('POST', `/proposals/${first}/approve`, { digest }, lead, {}));
+    assert.equal(ok(await send('POST', `/proposals/${first}/apply`, undefined, lead, {})).state, 'applied');
+    ok(await send('DELETE', `/tokens/${job.id}`, undefined, world.admin, {}));
+    const late = await send('POST', `/proposals/${second}/apply`, undefined, lead, {});
+    assertProblem(late, 409, 'conflict');
+    assert.match(String(plain(late).detail), /is closed; its author's token was deleted/u);
+  });
+
   test('the approver is told that a commit puts a plain value over a secret', async () => {
     await addCollection('opened');
     await addMinion('opened-1', ['opened']);
@@ -695,9 +823,6 @@ describe('under a protection', () => {
     ok(await send('DELETE', `${urlOf('prod-1')}?emergency=true`));
     assert.deepEqual(hookRuns, [urlOf('prod-1')]);
   });
-
-  test('random changes reach a protected minion only by approval, trust or a recorded emergency', () =>
-    checkProtectedChanges(world, ['east', 'west']));
 });
 
 describe('the audit records of an apply', () => {

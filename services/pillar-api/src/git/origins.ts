@@ -137,6 +137,13 @@ async function restore(
 ): Promise<Origin[]> {
   const { at, removal } = past;
   const name = nameSecret(file, at.path);
+  // A host is often deleted because it was compromised, and its successor must not get what was stolen.
+  if (past.outlivedMinion) {
+    const why = 'is not restored, because the minion was deleted in between';
+    if (at.tag !== '!generate') throw new MissingSecret(at.path, `the earlier secret ${why}. ${NEW_SECRET}`);
+    notes.push(`${name} gets a new value. Its earlier value ${why}.`);
+    return [];
+  }
   if (at.tag === '!generate' && head.drop_generated?.includes(writeReference(file.name, at.path))) {
     notes.push(
       `${name} gets a new value. To restore its earlier value instead, remove it from drop_generated.`,

@@ -9,6 +9,7 @@ import type {
 } from '@colonnade/estate-store';
 import type { ValueObject } from '@colonnade/value';
 import type { FoundMarker } from '@colonnade/value/outline';
+import { keyOf } from '../minions/reach.ts';
 import { secretOutline } from '../secrets/sealed-ids.ts';
 import type { FileOf } from './file-form.ts';
 import type { OwnedEstate } from './owned-estate.ts';
@@ -25,6 +26,8 @@ export type PastSecret = {
   newestTick: number;
   /** Whether the removal was part of an apply. */
   wasApplied: boolean;
+  /** Whether it belonged to a minion that has been deleted since. */
+  outlivedMinion: boolean;
 };
 
 /** Returns a function that searches one pillar's history. `found` is the pillar at that place now. */
@@ -67,7 +70,8 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
           const isOurs = found !== undefined || (await wasOwned(store, estate, file.scope, removal.tick));
           if (!isOurs) return undefined;
           const wasApplied = await store.wasApplied(removal.tick);
-          return { marker, source, removal, newestTick: versions[0]?.tick ?? 0, wasApplied };
+          const outlivedMinion = await wasDeletedSince(store, file.scope, source.tick);
+          return { marker, source, removal, newestTick: versions[0]?.tick ?? 0, wasApplied, outlivedMinion };
         }
         for (const id of idsIn(source)) later.add(id);
       }
@@ -78,6 +82,12 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
 
 function idsIn(pillar: PillarRecord): string[] {
   return secretsIn(secretOutline(pillar)).map(({ marker }) => idOf(marker));
+}
+
+async function wasDeletedSince(store: Store, scope: FileScope, tick: number): Promise<boolean> {
+  if (scope.kind !== 'minion') return false;
+  const states = await store.readStates('minions', keyOf(scope));
+  return states.some(({ end }) => end?.isDeleted && end.tick > tick);
 }
 
 /** Returns the latest deletion of each name in a scope. */
