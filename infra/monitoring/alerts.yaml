@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. `runbook` names the page of the manual that says what to do.
+# The handwritten rules work without pillar-api, and `check` names the health check that reports the same trouble.
 # A labeled counter does not exist until its first event, so increase() misses that event. `unless ... offset` catches it.
 groups:
   - name: colonnade
@@ -9,13 +10,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Prometheus cannot reach {{ $labels.instance }}."
+          check: service
           runbook: docs/operate/troubleshooting.md#a-service-does-not-start
+      - alert: HealthIsUnknown
+        expr: absent(increase(colonnade_health_examinations_total[3m]) > 0)
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "No health examination has finished for five minutes, so the alerts that depend on one cannot fire."
+          check: none
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: ApiFails
         expr: sum(rate(colonnade_api_http_requests_total{status=~"5.."}[5m])) > 0.1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "pillar-api answers with errors."
+          check: failing
           runbook: docs/operate/troubleshooting.md#http
       - alert: NoMerger
         expr: absent(colonnade_merger_redis_usable == 1)
@@ -23,6 +34,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No merger serves the Salt masters."
+          check: service
           runbook: docs/operate/outages.md
       - alert: MergesFail
         expr: sum(rate(colonnade_merger_requests_total{code=~"unavailable|kms_unavailable|overloaded|expired|late|internal|lost"}[5m])) > 0
@@ -30,6 +42,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Salt masters get errors instead of pillars."
+          check: failing
           runbook: docs/operate/troubleshooting.md#salt-shows-colonnade_
       - alert: RedisUnusable
         expr: colonnade_merger_redis_usable == 0
@@ -37,18 +50,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot use Redis. Its log names the setting or the error."
+          check: service
           runbook: docs/operate/troubleshooting.md#salt-shows-colonnade_
       - alert: KeyringFails
         expr: increase(colonnade_kms_keyring_faults_total[10m]) > 10
         labels: { severity: critical }
         annotations:
           summary: "crypto-kms cannot read or rotate its keyring."
+          check: failing
           runbook: docs/security/keys.md
       - alert: RotateKey
         expr: max(colonnade_kms_key_encryptions) > 1e9
         labels: { severity: warning }
         annotations:
           summary: "A key has encrypted over a billion values."
+          check: none
           runbook: docs/security/keys.md#key-usage-limit
       - alert: NoHookRunner
         expr: absent(colonnade_hook_runner_leads == 1)
@@ -56,6 +72,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No hook-runner runs hooks and generations."
+          check: service
           runbook: docs/operate/troubleshooting.md#hook-runner
       - alert: TlsRotationStuck
         expr: colonnade_tls_condition{type="Ready"} == 0
@@ -63,6 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
+          check: none
           runbook: docs/optional/tls-rotation.md#status
       - alert: NoTlsRotator
         # tls-rotator is optional, so alert only if it has run before.
@@ -71,6 +89,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No tls-rotator leads, so no certificate is rotated."
+          check: service
           runbook: docs/operate/troubleshooting.md#tls-rotation
   - name: colonnade-audit
     rules:
@@ -79,24 +98,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The kube-apiserver {{ $labels.instance }} has dropped audit events. Import its own log."
+          check: none
           runbook: docs/security/audit.md#fill-a-gap
       - alert: AuditRecordLost
         expr: increase(colonnade_audit_dropped_total[15m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} gave up audit records that NATS did not take."
+          check: dropping
           runbook: docs/operate/troubleshooting.md#nats
       - alert: AuditRefusesRequests
         expr: increase(colonnade_audit_rejected_total[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "Requests get 503 because they cannot be recorded."
+          check: failing
           runbook: docs/operate/troubleshooting.md#nats
       - alert: AuditPolicyRefused
         expr: increase(colonnade_audit_policy_loads_total{outcome="refused"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "An audit policy was refused. The policy before it stays in force."
+          check: none
           runbook: docs/security/audit.md#the-policy
       - alert: AuditBackendFails
         expr: colonnade_audit_sink_failing == 1
@@ -104,6 +127,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The audit {{ $labels.backend }} takes no records."
+          check: failing
           runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditNoWriter
         expr: absent(colonnade_audit_sink_file_writer == 1)
@@ -111,24 +135,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No audit-sink writes the audit log."
+          check: reader
           runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditBacklog
         expr: colonnade_audit_sink_backlog_ratio >= 0.7
         labels: { severity: warning }
         annotations:
           summary: "The backlog is near its limit. Then records skip the webhook, or the stream is full."
+          check: stream
           runbook: docs/security/audit.md#if-the-webhook-is-down
       - alert: AuditGap
         expr: increase(colonnade_audit_sink_gaps_total[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: "The audit {{ $labels.backend }} will never get some records."
+          check: dropping
           runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditDeadLetter
         expr: increase(colonnade_audit_sink_events_total{outcome="dead"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "An audit record became a dead letter."
+          check: dropping
           runbook: docs/security/audit.md#dead-letters
   # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.
   - name: colonnade-health
@@ -153,6 +181,34 @@ groups:
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Services on host {{ $labels.about }} are not responding."
+          runbook: docs/reference/health.md
+      - alert: TooFewInstances
+        expr: max by (about) (colonnade_health_problem{check="instances"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} has too few processes."
+          runbook: docs/reference/health.md
+      - alert: ServiceIsNotReady
+        expr: max by (about) (colonnade_health_problem{check="ready"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} is running but not ready."
+          runbook: docs/reference/health.md
+      - alert: MemberIsDown
+        expr: max by (about) (colonnade_health_problem{check="member"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The member {{ $labels.about }} does not work."
+          runbook: docs/reference/health.md
+      - alert: ClockIsWrong
+        expr: max by (about) (colonnade_health_problem{check="clock"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The clock of {{ $labels.about }} disagrees with the other hosts."
           runbook: docs/reference/health.md
       - alert: SeveralLeaders
         expr: max by (about) (colonnade_health_problem{check="leaders"})
@@ -355,13 +411,13 @@ groups:
           summary: "The certificate {{ $labels.about }} expires within 14 days."
           runbook: docs/reference/health.md
       - alert: CertificateExpires
-        expr: colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400
+        expr: colonnade_tls_certificate_expiry_seconds - time() < 1814400 unless colonnade_tls_certificate_warning_seconds > time()
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
           runbook: docs/optional/tls-rotation.md
       - alert: TlsRotationNeedsYou
-        expr: colonnade_tls_condition{type="Degraded"} == 1
+        expr: colonnade_tls_condition{type="Degraded"} == 1 unless ignoring (type) colonnade_tls_certificate_urgent_seconds > time()
         labels: { severity: critical }
         annotations:
           summary: "The rotation of {{ $labels.ingresstls }} waits for a person."

@@ -5,6 +5,7 @@ tests:
     interval: 1m
     input_series:
       - { series: colonnade_merger_redis_usable, values: 1+0x20 stale }
+      - { series: colonnade_health_examinations_total, values: 1+1x20 21+0x20 }
       - { series: colonnade_hook_runner_leads, values: 1+0x20 stale }
       - { series: colonnade_audit_sink_file_writer, values: 1+0x20 stale }
     promql_expr_test:
@@ -12,6 +13,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
+          - { labels: '{alertname="HealthIsUnknown"}', value: 1 }
           - { labels: '{alertname="NoMerger"}', value: 1 }
           - { labels: '{alertname="NoHookRunner"}', value: 1 }
           - { labels: '{alertname="AuditNoWriter"}', value: 1 }
@@ -63,3 +65,27 @@ tests:
           - { labels: '{alertname="IssuerIsUnusable"}', value: 1 }
           - { labels: '{alertname="BridgeKeyIsOutdated"}', value: 1 }
           - { labels: '{alertname="HostLacksServices"}', value: 1 }
+  - name: a short-lived certificate is quiet, then warns when its renewal is overdue, and pages near its end
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_tls_certificate_expiry_seconds{ingresstls="short"}', values: 2400+0x40 }
+      - { series: 'colonnade_tls_certificate_warning_seconds{ingresstls="short"}', values: 600+0x40 }
+      - { series: 'colonnade_tls_certificate_urgent_seconds{ingresstls="short"}', values: _x10 1800+0x30 }
+      - { series: 'colonnade_tls_condition{ingresstls="short",type="Degraded"}', values: 0+0x9 1+0x30 }
+    promql_expr_test:
+      - { expr: 'ALERTS{ingresstls="short"}', eval_time: 5m, exp_samples: [] }
+      - expr: count by (alertname, severity) (ALERTS{ingresstls="short"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="CertificateExpires",severity="warning"}', value: 1 }]
+      - expr: count by (alertname, type) (ALERTS{ingresstls="short",severity="critical"})
+        eval_time: 35m
+        exp_samples: [{ labels: '{alertname="TlsRotationNeedsYou",type="Degraded"}', value: 1 }]
+  - name: a rotator that reports no stages alerts at 21 days, and pages for any Degraded rotation
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_tls_certificate_expiry_seconds{ingresstls="old"}', values: 1728000+0x5 }
+      - { series: 'colonnade_tls_condition{ingresstls="old",type="Degraded"}', values: 1+0x5 }
+    promql_expr_test:
+      - expr: count(ALERTS{ingresstls="old",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{}', value: 2 }]

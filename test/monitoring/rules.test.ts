@@ -26,6 +26,8 @@ test('every metric and label that an alert or a dashboard names exists', () => {
     for (const metric of all(text, /(colonnade_\w+?)(?:_bucket)?\b/gu)) {
       const row = reference.find((line) => line.startsWith(`| \`${metric}\``));
       assert.ok(row, `there is no ${metric}`);
+      // A metric that only suppresses an alert contributes none of its labels.
+      if (text.includes(`ignoring (type) ${metric}`)) continue;
       for (const label of labels) assert.ok(row.includes(`\`${label}\``), `${metric} has no label ${label}`);
     }
   }
@@ -43,6 +45,14 @@ test('each alert names a section of the manual', () => {
         .replaceAll(' ', '-'),
     );
     assert.ok(anchor === undefined || anchors.includes(anchor), `${page} has no #${anchor}`);
+  }
+});
+
+test('each handwritten alert names the health check that covers it, or says that none does', () => {
+  const generated = Object.values(HEALTH_CHECKS).map(({ alert }) => `${alert}\n`);
+  for (const alert of alerts.filter((text) => !generated.some((name) => text.startsWith(name)))) {
+    const [, check = ''] = /^ +check: (\w+)$/mu.exec(alert) ?? [];
+    assert.ok(check === 'none' || check in HEALTH_CHECKS, alert);
   }
 });
 

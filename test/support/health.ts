@@ -11,10 +11,13 @@ import { waitFor } from './wait-for.ts';
 /** Helpers for reading a pillar-api's health as an admin and Prometheus see it. */
 export function watchHealth(url: string, token: string) {
   const get = (route: string) => fetch(url + route, { headers: { authorization: `Bearer ${token}` } });
-  const lines = async (): Promise<string> => {
+  const report = async (): Promise<HealthReport> => {
     const answer = await get('/health');
     assert.equal(answer.status, 200, await answer.clone().text());
-    const { problems } = (await answer.json()) as HealthReport;
+    return (await answer.json()) as HealthReport;
+  };
+  const lines = async (): Promise<string> => {
+    const { problems } = await report();
     return problems.map(({ title, detail }) => `${title}. ${detail}`).join('\n');
   };
   /** Waits for a line in the health report, and for the metric that triggers its alert. */
@@ -29,7 +32,7 @@ export function watchHealth(url: string, token: string) {
       },
       { limitMs: 120_000, everyMs: 500 },
     );
-  return { lines, untilNamed };
+  return { report, lines, untilNamed };
 }
 
 /** Starts a lone pillar-api on the bus. Its store is an empty SQLite file, unless `env` sets `STORE_URL`. */
@@ -54,5 +57,5 @@ export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, 
     }),
   );
   const owned = started.move();
-  return { ...watchHealth(api.url, token), [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { ...watchHealth(api.url, token), api, token, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }

@@ -19,3 +19,10 @@ test("a stream's leader reports the copies that are silent or offline", () => {
 test('during an election, a follower does not blame the followers that it has not heard from', () => {
   assert.deepEqual(findUnreachable({ cluster: { replicas } } as StreamInfo), ['offline']);
 });
+
+test('a server that NATS cannot name gets the recorded name that no other server has', () => {
+  const lost = { name: 'Server name unknown at this time (peerID: x)', offline: true };
+  const info = { cluster: { leader: 'a', replicas: [{ name: 'c', current: true }, lost] } } as StreamInfo;
+  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c']), ['b']);
+  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c', 'd']), [lost.name]);
+});

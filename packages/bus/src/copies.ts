@@ -3,14 +3,23 @@ import { millis } from '@nats-io/transport-node';
 
 /** A copy counts as unreachable after this long without a heartbeat. A stream's servers send one every second. */
 const SILENT_MS = 3000;
+const UNNAMED = 'Server name unknown';
 
 /**
  * Lists the unreachable servers that should hold a copy of the stream. A copy that is merely lagging does not count.
+ * @param servers the names of all servers, because NATS cannot name one that has been away since the others started
  */
-export function findUnreachable({ cluster }: StreamInfo): string[] {
+export function findUnreachable({ cluster }: StreamInfo, servers: readonly string[] = []): string[] {
   const isSilent = ({ current, active }: PeerInfo) =>
     !current && (active === 0 || millis(active) > SILENT_MS);
   // During an election a follower answers, and followers get no heartbeats from each other.
   const isUnreachable = (peer: PeerInfo) => peer.offline || (Boolean(cluster?.leader) && isSilent(peer));
-  return (cluster?.replicas ?? []).filter(isUnreachable).map(({ name }) => name);
+  const peers = cluster?.replicas ?? [];
+  const unnamed = peers.filter(({ name }) => name.startsWith(UNNAMED));
+  const absent = servers.filter(
+    (server) => server !== cluster?.leader && !peers.some(({ name }) => name === server),
+  );
+  const nameOf = (peer: PeerInfo) =>
+    (absent.length === unnamed.length && absent[unnamed.indexOf(peer)]) || peer.name;
+  return peers.filter(isUnreachable).map(nameOf);
 }

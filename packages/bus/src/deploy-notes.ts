@@ -1,7 +1,7 @@
 // Facts that only `colonnade deploy` knows are stored in a stream's metadata, where pillar-api can read them from any
 // host.
-import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, type Vitals, zVitals } from '@colonnade/contracts';
-import { jetstreamManager } from '@nats-io/jetstream';
+import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, int, type Vitals, zVitals } from '@colonnade/contracts';
+import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { z } from 'zod';
 import { undefinedIfNotFound } from './not-found.ts';
@@ -10,8 +10,11 @@ import { fromNatsError } from './wire-error.ts';
 const BACKUP = 'colonnade.last-backup';
 const CERTIFICATES = 'colonnade.certificates';
 const PLACEMENT = 'colonnade.placement';
+const MINIMUMS = 'colonnade.minimums';
+const SERVERS = 'colonnade.nats-servers';
 const NEVER = 'never';
 
+const zMinimums = z.record(z.string(), int({ min: 0 }));
 const zPlacement = z.array(z.object({ service: z.string(), host: z.string() }));
 
 /**
@@ -30,6 +33,10 @@ export type DeployNotes = {
   certificates?: Vitals['certificates'];
   /** Replaces the recorded placement. */
   placement?: Placement;
+  /** The fewest processes that each service should have, where there is no placement. */
+  minimums?: Record<string, number>;
+  /** The names of the NATS servers. */
+  servers?: readonly string[];
 };
 
 /**
@@ -39,7 +46,7 @@ export type DeployNotes = {
  */
 export async function writeDeployNotes(
   connection: NatsConnection,
-  { backupAt, certificates, placement }: DeployNotes,
+  { backupAt, certificates, placement, minimums, servers }: DeployNotes,
 ): Promise<void> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
   const { metadata = {} } = (await streams.info(AUDIT_ANCHOR_STREAM)).config;
@@ -48,6 +55,8 @@ export async function writeDeployNotes(
     [BACKUP]: moments.sort().at(-1) ?? NEVER,
     ...(certificates && { [CERTIFICATES]: encodeOrdered(zVitals.shape.certificates, certificates) }),
     ...(placement && { [PLACEMENT]: encodeOrdered(zPlacement, placement) }),
+    ...(minimums && { [MINIMUMS]: encodeOrdered(zMinimums, minimums) }),
+    ...(servers && { [SERVERS]: servers.join(' ') }),
   };
   if (Object.entries(notes).every(([key, text]) => metadata[key] === text)) return;
   await streams.update(AUDIT_ANCHOR_STREAM, { metadata: { ...metadata, ...notes } });
@@ -61,6 +70,7 @@ export async function readDeployNotes(connection: NatsConnection): Promise<{
   lastBackup: LastBackup | undefined;
   certificates: Vitals['certificates'];
   placement: Placement;
+  minimums: Record<string, number>;
 }> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
   const info = await streams
@@ -71,12 +81,19 @@ export async function readDeployNotes(connection: NatsConnection): Promise<{
     [BACKUP]: moment,
     [CERTIFICATES]: listed = '[]',
     [PLACEMENT]: placed = '[]',
+    [MINIMUMS]: counts = '{}',
   } = info?.config.metadata ?? {};
   const lists = {
     certificates: decode(zVitals.shape.certificates, listed),
     placement: decode(zPlacement, placed),
+    minimums: decode(zMinimums, counts),
   };
   if (info === undefined || moment === undefined) return { lastBackup: undefined, ...lists };
   const exists = moment !== NEVER;
   return { lastBackup: { exists, sinceMs: Date.parse(exists ? moment : info.created) }, ...lists };
+}
+
+/** Finds the recorded names of the NATS servers among streams that have already been read. */
+export function findServerNames(streams: readonly StreamInfo[]): string[] {
+  return streams.flatMap(({ config }) => config.metadata?.[SERVERS]?.split(' ') ?? []);
 }

@@ -22,7 +22,7 @@ import type { z } from 'zod';
 import { type Ability, abilitiesIn } from './abilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
 import { findUnreachable } from './copies.ts';
-import { readDeployNotes } from './deploy-notes.ts';
+import { findServerNames, readDeployNotes } from './deploy-notes.ts';
 import { isNotFound } from './not-found.ts';
 import { request } from './request.ts';
 import { createAnswerKeys } from './sealed-answer.ts';
@@ -101,6 +101,8 @@ export type Inspector = AsyncDisposable & {
   /** Lists the expected streams that exist. */
   streams(): Promise<StreamFill[]>;
   consumers(): Promise<ConsumerLag[]>;
+  /** Takes the snapshot that the health checks judge. */
+  survey(): Promise<Survey>;
   anchors(): Promise<AuditAnchor[]>;
   /**
    * Calls an endpoint that the operator has access to.
@@ -143,6 +145,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     },
     streams: () => listStreams(connection, limitMs),
     consumers: () => listConsumers(connection, limitMs),
+    survey: () => survey(connection),
     anchors: () => readAnchors(connection),
     ask: (endpoint, message, call) => request(connection, endpoint, message, call, createAnswerKeys()),
     deadLetters: (stream) => readDeadLetters(connection, stream),
@@ -163,13 +166,21 @@ export async function survey(connection: NatsConnection) {
       faults.push(thrown);
       return nothing;
     });
-  const [services, vitals, before, consumers, notes] = await Promise.all([
+  const [services, first, before, consumers, notes] = await Promise.all([
     listServices(connection),
-    collectVitals(connection, WAIT_MS),
+    timeVitals(connection),
     orElse(listStreams(connection), []),
     orElse(listConsumers(connection), []),
-    orElse(readDeployNotes(connection), { lastBackup: undefined, certificates: [], placement: [] }),
+    orElse(readDeployNotes(connection), {
+      lastBackup: undefined,
+      certificates: [],
+      placement: [],
+      minimums: {},
+    }),
   ]);
+  // Vitals take longer than a ping, so give a busy process a second chance.
+  const second = first.vitals.length < services.length ? await timeVitals(connection) : first;
+  const heard = second.vitals.length > first.vitals.length ? second : first;
   const after = faults.length > 0 ? [] : await orElse(listStreams(connection), []);
   const [fault] = faults;
   // Not even the caller's own service answered, so the connection is at fault.
@@ -181,7 +192,15 @@ export async function survey(connection: NatsConnection) {
     ...one,
     behind: one.behind.filter((server) => wasBehind(one.name).includes(server)),
   }));
-  return { services, vitals, streams, consumers, notes, storageFault: fault?.message };
+  return { services, ...heard, streams, consumers, notes, storageFault: fault?.message };
+}
+
+export type Survey = Awaited<ReturnType<typeof survey>>;
+
+async function timeVitals(connection: NatsConnection) {
+  const beganMs = performance.now();
+  const vitals = await collectVitals(connection, WAIT_MS);
+  return { vitals, vitalsWindowMs: performance.now() - beganMs };
 }
 
 export async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
@@ -226,27 +245,25 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 
 async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
-  const found = POSSIBLE_STREAMS.map(async (name): Promise<StreamFill[]> => {
-    const info = await manager.streams.info(name).catch(ignoreNotFound(name));
-    if (info === undefined) return [];
+  const asked = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
+  const infos = (await Promise.all(asked)).filter((info) => info !== undefined);
+  const servers = findServerNames(infos);
+  return infos.map((info) => {
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
-    return [
-      {
-        name,
-        copies: info.config.num_replicas,
-        behind: findUnreachable(info),
-        messages,
-        bytes,
-        maxBytes: info.config.max_bytes,
-        firstSeq,
-        lastSeq,
-        firstAtMs: Math.max(0, Date.parse(info.state.first_ts)),
-        lastAtMs: Math.max(0, Date.parse(info.state.last_ts)),
-        seenAtMs: info.ts === undefined ? Date.now() : Date.parse(info.ts),
-      },
-    ];
+    return {
+      name: info.config.name,
+      copies: info.config.num_replicas,
+      behind: findUnreachable(info, servers),
+      messages,
+      bytes,
+      maxBytes: info.config.max_bytes,
+      firstSeq,
+      lastSeq,
+      firstAtMs: Math.max(0, Date.parse(info.state.first_ts)),
+      lastAtMs: Math.max(0, Date.parse(info.state.last_ts)),
+      seenAtMs: info.ts === undefined ? Date.now() : Date.parse(info.ts),
+    };
   });
-  return (await Promise.all(found)).flat();
 }
 
 async function listConsumers(connection: NatsConnection, timeout = CONNECT_MS): Promise<ConsumerLag[]> {

@@ -24,7 +24,9 @@ export function answerVitals(
       if (error) return;
       read()
         .then((own) =>
-          message.respond(encodeOrdered(zVitals, { service, host: hostname(), ...nothing, ...own })),
+          message.respond(
+            encodeOrdered(zVitals, { service, host: hostname(), ...nothing, ...own, clock_ms: Date.now() }),
+          ),
         )
         .catch((err) => logger.warn({ err }, 'the vitals could not be sent'));
     },

@@ -28,3 +28,25 @@ test('health lists the processes on each host, and says which hook-runner leads'
   const { text } = await runWithStub(['health'], { 'GET /health': { body } });
   assert.match(text, /^host a +hook-runner \(leader\), pillar-api\nhost b +hook-runner \(standby\)$/mu);
 });
+
+test('health summarizes what is fine, and says which checks a problem makes unknown', async () => {
+  const api = (started_at: string) => ({ name: 'pillar-api', version: '0.4.0', started_at });
+  const body = {
+    problems: [
+      { urgency: 'now', title: 'The store is unreachable', detail: 'Start it.', unknown: ['token'] },
+    ],
+    services: [api('2026'), api('2027')],
+    members: [null, null, 'does not answer'].map((fault) => ({ kind: 'Redis', fault })),
+    readers: [0, 7].map((waiting) => ({ stream: 'AUDIT', name: `reader-${waiting}`, waiting })),
+    ends: ['2028', '2029'].map((at) => ({ kind: 'certificate', name: `of ${at}`, at })),
+  };
+  const { text } = await runWithStub(['health'], { 'GET /health': { body } });
+  assert.deepEqual(text.trim().replaceAll(/ {2,}/gu, ': ').split('\n'), [
+    'problems: 1',
+    'now: The store is unreachable. Start it. Until then, these checks are unknown: token.',
+    'pillar-api: 0.4.0, 2 processes, the newest since 2027',
+    'Redis: 2 of 3 members working',
+    'AUDIT/reader-7: 7 waiting',
+    'certificates: 2, and the first expires 2028 (certificate of 2028)',
+  ]);
+});

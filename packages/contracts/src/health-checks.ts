@@ -32,6 +32,7 @@ export type HealthCheck = {
 };
 
 const DAY_MS = 86_400_000;
+const INGRESS_LEFT_MS = 21 * DAY_MS;
 
 /** A labeled counter does not exist until its first event, which `increase()` alone would miss. */
 const increased = (counter: string) =>
@@ -45,7 +46,7 @@ export const HEALTH_CHECKS = {
   service: {
     kind: 'service',
     needs: ['nats'],
-    when: "a service, NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; a merger can't use [Salt.Box's Redis](../optional/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+    when: "a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; a merger can't use [Salt.Box's Redis](../optional/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
     alert: 'PartDoesNotAnswer',
     summary: '@ is not responding.',
   },
@@ -59,9 +60,40 @@ export const HEALTH_CHECKS = {
   host: {
     kind: 'service',
     needs: ['vitals', 'streams'],
-    when: "a host or one of its services isn't responding. `health` lists what has stopped, and marks it urgent if no other host does that work. This check covers only hosts managed by `colonnade deploy`. In Kubernetes, `doctor` tries each pod of a StatefulSet, and `ServiceDown` fires for a pod that Prometheus can't reach",
+    when: "a host or one of its services isn't responding. `health` lists what has stopped, and marks it urgent if no other host does that work. This check covers only hosts managed by `colonnade deploy`",
     alert: 'HostLacksServices',
     summary: 'Services on host @ are not responding.',
+  },
+  instances: {
+    kind: 'service',
+    needs: ['streams'],
+    when: 'a service has fewer pods than `colonnade deploy` asked Kubernetes for. Scaling down to that number is fine',
+    alert: 'TooFewInstances',
+    summary: '@ has too few processes.',
+  },
+  ready: {
+    kind: 'service',
+    needs: ['vitals'],
+    limits: { forMs: 15_000 },
+    when: 'a process is running, but has not been ready for {forMs}. This is urgent if no other process of the service is ready',
+    alert: 'ServiceIsNotReady',
+    summary: '@ is running but not ready.',
+  },
+  member: {
+    kind: 'service',
+    needs: ['vitals'],
+    limits: { workingShare: 0.5 },
+    when: "a MongoDB member, a Redis server or a Sentinel doesn't work, or some host can't reach it. This is urgent if no more than {workingShare} of its kind work",
+    alert: 'MemberIsDown',
+    summary: 'The member @ does not work.',
+  },
+  clock: {
+    kind: 'service',
+    needs: ['vitals'],
+    limits: { skewMs: 2000, urgentMs: 30_000 },
+    when: "a host's clock differs from the others by more than {skewMs}. This is urgent above {urgentMs}",
+    alert: 'ClockIsWrong',
+    summary: 'The clock of @ disagrees with the other hosts.',
   },
   leaders: {
     kind: 'service',
@@ -131,8 +163,8 @@ export const HEALTH_CHECKS = {
   stream: {
     kind: 'stream',
     needs: ['streams'],
-    limits: { usedShare: 0.7, auditShare: 0.1 },
-    when: 'a stream that refuses messages when full has reached {usedShare}. For `AUDIT`, which is normally almost empty, the threshold is {auditShare}, and `health` estimates when it will be full. For `EVENTS_EXTERNAL`, only unhandled events count. The problem becomes urgent near 80%, because that is the most that one service can use',
+    limits: { usedShare: 0.7, auditShare: 0.1, doctorShare: 0.8 },
+    when: 'a stream that refuses messages when full has reached {usedShare}. For `AUDIT`, which is normally almost empty, the threshold is {auditShare}, and `health` estimates when it will be full. For `EVENTS_EXTERNAL`, only unhandled events count. The problem becomes urgent near 80%, because that is the most that one service can use. `doctor` fails above {doctorShare}',
     alert: 'StreamFills',
     summary: 'The stream @ is filling up.',
   },
@@ -286,20 +318,20 @@ export const HEALTH_CHECKS = {
   own_certificate: {
     kind: 'certificate',
     needs: ['vitals'],
-    limits: { leftMs: 14 * DAY_MS },
-    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, expires within {leftMs}',
+    limits: { leftMs: 14 * DAY_MS, leftShare: 0.25, doctorMs: 30 * DAY_MS },
+    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. `doctor` fails at {doctorMs}',
     alert: 'OwnCertificateExpires',
     summary: 'The certificate @ expires within 14 days.',
   },
   ingress_certificate: {
     kind: 'certificate',
     needs: ['tls-rotator'],
-    limits: { leftMs: 14 * DAY_MS },
-    when: 'the source certificate that tls-rotator last accepted expires within {leftMs}. The Prometheus alert fires earlier, at 21 days',
+    limits: { leftMs: INGRESS_LEFT_MS, leftShare: 0.25, urgentMs: 7 * DAY_MS, urgentShare: 0.1 },
+    when: 'a certificate in the source that tls-rotator last accepted has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}',
     alert: 'CertificateExpires',
     summary: 'The certificate of @ expires within 21 days.',
     rule: {
-      expr: 'colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400',
+      expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_LEFT_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
       label: 'ingresstls',
       severity: 'warning',
       runbook: 'docs/optional/tls-rotation.md',
@@ -308,11 +340,11 @@ export const HEALTH_CHECKS = {
   rotation: {
     kind: 'certificate',
     needs: ['tls-rotator'],
-    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status). If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead',
+    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status). If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
     alert: 'TlsRotationNeedsYou',
     summary: 'The rotation of @ waits for a person.',
     rule: {
-      expr: 'colonnade_tls_condition{type="Degraded"} == 1',
+      expr: 'colonnade_tls_condition{type="Degraded"} == 1 unless ignoring (type) colonnade_tls_certificate_urgent_seconds > time()',
       label: 'ingresstls',
       severity: 'critical',
       runbook: 'docs/operate/troubleshooting.md#tls-rotation',
@@ -321,8 +353,8 @@ export const HEALTH_CHECKS = {
   token: {
     kind: 'token',
     needs: ['store'],
-    limits: { leftMs: 14 * DAY_MS },
-    when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored',
+    limits: { leftMs: 14 * DAY_MS, doctorMs: 30 * DAY_MS },
+    when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored. `doctor` fails at {doctorMs}',
     alert: 'TokenExpires',
     summary: 'The token @ expires within 14 days.',
     rule: {

@@ -61,3 +61,27 @@ export function listProblems(findings: readonly Finding[]): HealthProblem[] {
   });
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }
+
+/** Formats a problem as one line. */
+export function describeProblem({
+  title,
+  detail,
+  unknown,
+}: Pick<HealthProblem, 'title' | 'detail' | 'unknown'>): string {
+  return `${title}. ${detail}${unknown ? ` Until then, these checks are unknown: ${unknown.join(', ')}.` : ''}`;
+}
+
+/** When a certificate's renewal counts as overdue, and when its expiry becomes urgent, in epoch milliseconds. */
+export type ExpiryStages = { warnAtMs: number; urgentAtMs: number };
+
+/**
+ * Returns the time at which a certificate has `leftMs` or `leftShare` of its lifetime left, whichever is less. Issuers
+ * renew with a third of the lifetime left, so a smaller share is never reached by a certificate that renews on schedule.
+ */
+export function nearsEndAt(
+  endsAtMs: number,
+  lifetimeMs: number | undefined,
+  { leftMs, leftShare }: { leftMs: number; leftShare: number },
+): number {
+  return endsAtMs - Math.min(leftMs, Math.floor(leftShare * (lifetimeMs ?? Number.POSITIVE_INFINITY)));
+}

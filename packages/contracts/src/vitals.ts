@@ -8,6 +8,10 @@ export const VITALS_SUBJECT = '$SRV.VITALS';
 
 const zAmount = int({ min: 0 });
 
+/** A server of MongoDB, Redis or Sentinel. `fault` completes a sentence about it, and is null if it works. */
+export const zMember = z.object({ kind: z.string(), address: z.string(), fault: z.string().nullable() });
+export type Member = z.infer<typeof zMember>;
+
 /**
  * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
  * more.
@@ -18,7 +22,19 @@ export const zVitals = z.object({
   /** The file systems that the process writes to. */
   disks: z.array(z.object({ folder: z.string(), free_bytes: zAmount, total_bytes: zAmount })),
   /** The certificates in the process's files, and those presented by the servers that it connects to. */
-  certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
+  certificates: z.array(
+    z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int(), lifetime_ms: int().optional() }),
+  ),
+  /** The folders and certificate files that the process could not read. */
+  unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
+  /** The process's clock when it responded. */
+  clock_ms: int().optional(),
+  /** The failing checks of a process that is not ready, and how long each has been failing. */
+  unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
+  /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
+  members: z.array(zMember).optional(),
+  /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
+  expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
   /** Sent only by pillar-merger: when the process started, and when it last served a pillar to each master. */
@@ -71,6 +87,10 @@ export type OwnVitals = Partial<
     Vitals,
     | 'disks'
     | 'certificates'
+    | 'unreadable'
+    | 'unready'
+    | 'members'
+    | 'expiry_stages'
     | 'master_tokens'
     | 'served'
     | 'failed_events'

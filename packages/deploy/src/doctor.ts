@@ -6,6 +6,7 @@ import { examineBridgeKeys } from './bridge-key-uses.ts';
 import { checkCertificates, readHostCertificates } from './certificate-files.ts';
 import { daysUntil } from './certificates.ts';
 import { doctorKeyOf } from './config/sign-in.ts';
+import { listHealthProblems } from './health-problems.ts';
 import { checkClock, checkDisk, checkRights, examineSwap } from './hosts/checks.ts';
 import { compareHooks, examineStandbys } from './hosts/hooks.ts';
 import { readLog } from './hosts/install.ts';
@@ -38,8 +39,9 @@ import { checkTokenLifetimes, type ListedToken } from './token-cap.ts';
 type Master = { id: string; token_ids: string[] };
 
 const DAY_MS = 86_400_000;
-const WARN_DAYS = 30;
-const MAX_FILL_PERCENT = 80;
+const CERTIFICATE_DAYS = HEALTH_CHECKS.own_certificate.limits.doctorMs / DAY_MS;
+const TOKEN_DAYS = HEALTH_CHECKS.token.limits.doctorMs / DAY_MS;
+const MAX_FILL_PERCENT = 100 * HEALTH_CHECKS.stream.limits.doctorShare;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
 export async function examine(described: Installation, timeoutMs: number): Promise<Finding[]> {
@@ -75,11 +77,11 @@ export async function examine(described: Installation, timeoutMs: number): Promi
       runCheck(`rights on ${host}`, () => checkRights(site, host)),
       examineSwap(site, host),
       runCheck(`certificates on ${host}`, async () =>
-        checkCertificates(await readHostCertificates(site, host), WARN_DAYS),
+        checkCertificates(await readHostCertificates(site, host), CERTIFICATE_DAYS),
       ),
     ]),
     site.description.kubernetes
-      ? runCheck('certificates', () => checkCertificates(ownCertificates(), WARN_DAYS))
+      ? runCheck('certificates', () => checkCertificates(ownCertificates(), CERTIFICATE_DAYS))
       : [],
     examineBackups(site, streams),
     examinePlainKeys(site),
@@ -140,6 +142,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   const masters = reader.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
   const issuers = examineIssuers(site, api, reader);
   const bridgeKeys = examineBridgeKeys(api, reader);
+  const problems = listHealthProblems(api, reader);
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
     ...reachable(site, hostsOf(site, 'redis')).map((host) =>
@@ -153,7 +156,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
       return checkTokens(site, registered, tokens);
     }),
   ]);
-  findings.push(...(await issuers), ...(await bridgeKeys));
+  findings.push(...(await issuers), ...(await bridgeKeys), ...(await problems));
   const maxDays = site.description.sign_in?.max_token_days;
   if (maxDays === undefined || tokens === undefined) return findings;
   return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];
@@ -183,18 +186,18 @@ function checkTokens(
 ): string {
   const ending = tokens
     .filter(({ created_at, expires_at }) => {
-      const left = expires_at === null ? WARN_DAYS : daysUntil(new Date(expires_at));
-      return left >= 0 && left < WARN_DAYS && left - daysUntil(new Date(created_at)) > 2 * WARN_DAYS;
+      const left = expires_at === null ? TOKEN_DAYS : daysUntil(new Date(expires_at));
+      return left >= 0 && left < TOKEN_DAYS && left - daysUntil(new Date(created_at)) > 2 * TOKEN_DAYS;
     })
     .map(({ sub }) => sub);
   for (const { id, token_ids } of masters.filter((one) => secrets.has(`masters/${one.id}/token`))) {
     const [, claims = ''] = secrets.get(`masters/${id}/token`).split('.');
     const { jti, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
-    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < WARN_DAYS) ending.push(`master ${id}`);
+    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < TOKEN_DAYS) ending.push(`master ${id}`);
   }
   if (ending.length > 0)
-    throw new Error(`replace the tokens that expire within ${WARN_DAYS} days: ${ending.join(', ')}`);
-  return `none expires within ${WARN_DAYS} days`;
+    throw new Error(`replace the tokens that expire within ${TOKEN_DAYS} days: ${ending.join(', ')}`);
+  return `none expires within ${TOKEN_DAYS} days`;
 }
 
 /** Warns if a protected root key still has a plain copy in `secrets`. */

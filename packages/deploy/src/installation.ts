@@ -130,6 +130,12 @@ export const hostsOf = (site: Installation, part: Part): readonly string[] => [
   ...new Set(placementOf(site, part)),
 ];
 
+/** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
+export const minimumOf = (site: Installation, part: Part): number =>
+  isStateless(part)
+    ? Number((isService(part) && site.description.instances?.[part]) || 2)
+    : hostsOf(site, part).length;
+
 /** The host name or IP address in `url`, in the form that certificates use. */
 export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
 

@@ -19,7 +19,8 @@ export function listUnseenCertificates(site: Installation): Vitals['certificates
   return files.flatMap((name) => {
     const pem = site.secrets.find(`${name}.crt`);
     if (!pem) return [];
-    const { ca, validToDate } = new X509Certificate(pem);
-    return { name, is_ca: ca, ends_at_ms: validToDate.getTime() };
+    const { ca, validFromDate, validToDate } = new X509Certificate(pem);
+    const ends_at_ms = validToDate.getTime();
+    return { name, is_ca: ca, ends_at_ms, lifetime_ms: ends_at_ms - validFromDate.getTime() };
   });
 }

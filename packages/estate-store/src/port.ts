@@ -72,6 +72,9 @@ export interface EstateReader extends AsyncDisposable {
   ping(): Promise<void>;
 }
 
+/** A database server. `fault` completes a sentence about it, and is null if it works. */
+export type StoreMember = { address: string; fault: string | null };
+
 /** The full interface, used only by pillar-api. */
 export interface EstateStore extends EstateReader, RecordReads, BulkStore, HistoryStore, KeyStore {
   /**
@@ -110,6 +113,10 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
    */
   acquireLease(name: string, holder: string, ttlMs: number): Promise<Lease | undefined>;
   releaseLease(name: string, holder: string): Promise<void>;
+  /** Reads a lease without taking it. It may have expired. */
+  getLease(name: string): Promise<Lease | undefined>;
+  /** Lists the database's servers as this process sees them. Stores without a server omit this method. */
+  listMembers?(): StoreMember[];
   /**
    * Returns the database server's disk space, or undefined if the server does not report it. Stores without a server
    * omit this method.

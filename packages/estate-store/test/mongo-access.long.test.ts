@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { apiRole, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
+import { authority, inDays } from '../../../services/tls-rotator/test/pki.ts';
 import { makeAuthority } from '../../../test/support/certificates.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
 import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
@@ -61,12 +62,9 @@ async function makeCertificates(dir: string) {
     const subject = ['-subj', `/CN=${name}`, '-days', '2', '-out', at(`${name}.pem`)];
     await openssl('req', '-x509', ...key(name), ...subject);
   }
-  await openssl('req', ...key('server'), '-subj', '/CN=mongo', '-out', at('server.csr'));
-  await writeFile(at('server.ext'), 'subjectAltName=IP:127.0.0.1\n');
-  const authority = ['-CA', at('ca.pem'), '-CAkey', at('ca.key'), '-CAcreateserial', '-days', '2'];
-  const files = ['-in', at('server.csr'), '-extfile', at('server.ext'), '-out', at('server.pem')];
-  await openssl('x509', '-req', ...authority, ...files);
-  const tls = { caFile: at('ca.pem'), certFile: at('server.pem'), keyFile: at('server.key') };
+  const ca = authority(dir, { certFile: at('ca.pem'), keyFile: at('ca.key') });
+  const { certFile, keyFile } = ca.issue('mongo', { names: ['IP:127.0.0.1'], notAfter: inDays(2) });
+  const tls = { caFile: at('ca.pem'), certFile, keyFile };
   return { tls, otherCa: at('other.pem') };
 }
 

@@ -32,8 +32,8 @@ const PATIENCE_MS = 300;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
 /**
- * @returns a function that reads free disk space and certificate expiry dates. It omits anything it can't read, and
- * never throws.
+ * @returns a function that reads free disk space and certificate expiry dates. It lists the files that it can't
+ * read, and never throws.
  */
 export function createVitalsReader(dependencies: Dependencies): () => Promise<OwnVitals> {
   const { folders = [], certificateFiles = [], servers = [] } = dependencies;
@@ -49,13 +49,23 @@ export function createVitalsReader(dependencies: Dependencies): () => Promise<Ow
       readEach(certificateFiles, readCertificateFile),
       Promise.race([asked.done, sleep(PATIENCE_MS, undefined, { ref: false })]),
     ]);
-    return { disks, certificates: [...inFiles.flat(), ...shown.values()] };
+    // A service may create its folder only when it first needs it.
+    const unreadable = [...disks.failed.filter(({ cause }) => cause !== 'ENOENT'), ...inFiles.failed];
+    return { disks: disks.found, certificates: [...inFiles.found.flat(), ...shown.values()], unreadable };
   };
 }
 
 async function readEach<T>(paths: readonly (string | undefined)[], read: (path: string) => Promise<T>) {
-  const results = await Promise.allSettled(paths.filter((path) => path !== undefined).map(read));
-  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const given = paths.filter((path) => path !== undefined);
+  const results = await Promise.allSettled(given.map(read));
+  return {
+    found: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+    failed: results.flatMap((result, index) =>
+      result.status === 'rejected'
+        ? { path: given[index] ?? '', cause: String(result.reason.code ?? 'invalid') }
+        : [],
+    ),
+  };
 }
 
 async function readDisk(folder: string): Promise<Vitals['disks'][number]> {
@@ -98,8 +108,9 @@ async function readServerCertificate({ name, host, port, greets }: TlsServer): P
   }
 }
 
-function describe({ ca, validToDate }: X509Certificate, name: string): Certificate {
-  return { name, is_ca: ca, ends_at_ms: validToDate.getTime() };
+function describe({ ca, validFromDate, validToDate }: X509Certificate, name: string): Certificate {
+  const ends_at_ms = validToDate.getTime();
+  return { name, is_ca: ca, ends_at_ms, lifetime_ms: ends_at_ms - validFromDate.getTime() };
 }
 
 /** Parses a server list such as `tls://a:4222,b`. */
@@ -110,3 +121,5 @@ export function listServers(name: string, addresses: string, usualPort: number):
     return { name, host: url.hostname.replace(/^\[|\]$/gu, ''), port: Number(url.port || usualPort) };
   });
 }
+
+export { withReadiness } from './readiness-vitals.ts';

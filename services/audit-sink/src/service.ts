@@ -12,7 +12,7 @@ import {
   type Running,
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
-import { createVitalsReader } from '@colonnade/service-kit/vitals';
+import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
 import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
 import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
@@ -48,12 +48,15 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   const known = createKnownStretches();
   const routes = [searchRoute(config, known)];
-  const readVitals = createVitalsReader({
-    folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
-    certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
-  });
-  started.use(await bus.serve({ ...SERVICE, readVitals, maxInFlight: LIMITS.auditSearches }, routes));
   const health = createHealth();
+  const readVitals = withReadiness(
+    health,
+    createVitalsReader({
+      folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
+      certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
+    }),
+  );
+  started.use(await bus.serve({ ...SERVICE, readVitals, maxInFlight: LIMITS.auditSearches }, routes));
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
 

@@ -12,6 +12,7 @@ import {
   untilAborted,
 } from '@colonnade/service-kit';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { withReadiness } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
 import { type Progress, viewProgress } from './generation/progress.ts';
@@ -58,7 +59,7 @@ export async function createHookRunner(
   const taking = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
-  const readVitals = createRunnerVitals(config);
+  const readVitals = withReadiness(health, createRunnerVitals(config));
   const work = ({ store, lost, isHeld }: Lead) =>
     runHooksOf(config, bus, { store, auditor, telemetry, env, readVitals, isHeld }, stopWith(stop, lost));
   const readStandbyVitals = (canLead: boolean) => readVitals('standby', canLead);

@@ -26,7 +26,9 @@ export function createHealthTelemetry(metrics: Metrics): (findings: readonly Mea
     'Unix time at which a certificate or a master’s token expires, or the next backup becomes overdue',
     labels,
   );
+  const examinations = metrics.counter('health_examinations_total', 'Health examinations that finished', []);
   return (findings) => {
+    examinations.inc();
     for (const gauge of [problems, fills, ends]) gauge.reset();
     // API tokens get no expiry series here: there are too many, and `api_token_expiry_seconds` covers them.
     for (const { check, about, used, endsAtMs, problem } of findings) {

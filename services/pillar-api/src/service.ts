@@ -14,6 +14,7 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { withReadiness } from '@colonnade/service-kit/vitals';
 import { findStuckProtections } from './approvals/approvers.ts';
 import { createEmergencySearch } from './approvals/emergencies.ts';
 import { createGate } from './approvals/gate.ts';
@@ -234,7 +235,7 @@ export async function createPillarApi(
   const generate = generateRoute({ estate, kms, keys, auditor });
   const readVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    createOwnVitals(config),
+    withReadiness(health, createOwnVitals(config, store)),
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store)];

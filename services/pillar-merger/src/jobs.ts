@@ -1,9 +1,11 @@
 // pillar-merger's background jobs. packages/service-kit/README.md explains the fields. The only other background work
 // is the loop that reads the masters' requests, in bridge/read-loop.ts.
+
 import { toColonnadeError } from '@colonnade/contracts';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Refusals } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
+import type { MemberWatch } from './bridge/members.ts';
 import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
@@ -11,6 +13,7 @@ import type { Telemetry } from './telemetry.ts';
 
 type Parts = {
   bridge: Bridge;
+  members: MemberWatch;
   estate: EstateCache;
   masters: MasterWatch;
   refusals: Refusals;
@@ -18,7 +21,7 @@ type Parts = {
 };
 
 /** The jobs that every merger runs. None needs a lease, because Redis delivers each request to one merger. */
-export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Parts) {
+export function mergerJobs({ bridge, members, estate, masters, refusals, telemetry }: Parts) {
   const { session, recovery } = bridge;
   const onRedis = {
     waitsFirst: true,
@@ -49,6 +52,11 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       waitsFirst: true,
       run: () => masters.look(estate, bridge),
       logFailure: (error) => telemetry.jobFailed('watchMasters', error),
+    },
+    watchMembers: {
+      everyMs: 10_000,
+      run: members.look,
+      logFailure: (error) => telemetry.jobFailed('watchMembers', error),
     },
     recordRefusals: {
       everyMs: 10_000,

@@ -23,11 +23,14 @@ import {
   type Running,
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { withReadiness } from '@colonnade/service-kit/vitals';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
 import type { Answering } from './answering.ts';
 import { askingTwice } from './ask-twice.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
+import { createMemberWatch } from './bridge/members.ts';
+import type { RedisAddress } from './bridge/redis.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
@@ -74,7 +77,9 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
   const failedMerges = createFailedMerges(estate, config.pillarenvPolicy);
+  const members = createMemberWatch(redisOf(config));
   const readChannels = (): OwnVitals => ({
+    members: members.list(),
     bridge_fault: bridge.session.lastingFault(),
     ...saltBox?.vitals(),
   });
@@ -85,10 +90,13 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const wakeSession = (): void => jobs.beat.wake();
   const bridge = work.use(openBridge(config, answering, { reader, telemetry, vitals, wakeSession }));
   const saltBox = listenToSaltBox(config, answering, telemetry, work);
-  const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry }), metrics));
+  const jobs = work.use(
+    startJobs(mergerJobs({ bridge, members, estate, masters, refusals, telemetry }), metrics),
+  );
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
-  work.use(await serveBus(config, { bus, estate, telemetry, vitals }, bridge));
+  const readVitals = withReadiness(health, vitals.read);
+  work.use(await serveBus(config, { bus, estate, telemetry, readVitals }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -162,6 +170,17 @@ function listenToSaltBox(
   return listener;
 }
 
+function redisOf(config: MergerConfig): RedisAddress {
+  const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
+  const sentinels = config.redisSentinels && {
+    hosts: config.redisSentinels,
+    name: config.redisSentinelName,
+    user: config.redisSentinelUser,
+    password: config.redisSentinelPassword?.reveal(),
+  };
+  return { url, user, password: config.redisPassword?.reveal(), caFile, sentinels };
+}
+
 function openBridge(
   config: MergerConfig,
   answering: Answering,
@@ -172,15 +191,8 @@ function openBridge(
     wakeSession,
   }: Pick<BridgeParts, 'reader' | 'telemetry' | 'vitals' | 'wakeSession'>,
 ): Bridge {
-  const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
-  const sentinels = config.redisSentinels && {
-    hosts: config.redisSentinels,
-    name: config.redisSentinelName,
-    user: config.redisSentinelUser,
-    password: config.redisSentinelPassword?.reveal(),
-  };
   return createBridge({
-    redis: { url, user, password: config.redisPassword?.reveal(), caFile, sentinels },
+    redis: redisOf(config),
     concurrency: config.concurrency,
     claimIdleMs: config.claimIdleMs,
     backlogMs: config.backlogMs,
@@ -220,7 +232,12 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }:
 
 function serveBus(
   config: MergerConfig,
-  { bus, estate, telemetry, vitals }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry' | 'vitals'>,
+  {
+    bus,
+    estate,
+    telemetry,
+    readVitals,
+  }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry'> & { readVitals(): Promise<OwnVitals> },
   bridge: Pick<Bridge, 'addRefresh'>,
 ) {
   const deps = { estate, policy: config.pillarenvPolicy };
@@ -231,7 +248,7 @@ function serveBus(
       name: 'pillar-merger',
       version: '0.4.0',
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
-      readVitals: vitals.read,
+      readVitals,
       onHandled: telemetry.handled,
     },
     [

@@ -7,6 +7,7 @@ import { freePort } from '../../../test/support/free-port.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { authority, inDays } from '../../tls-rotator/test/pki.ts';
 import { firstReply, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
 let dir: TempDir;
@@ -17,8 +18,8 @@ let port: number;
 before(async () => {
   dir = await tempDir('tls');
   await makeAuthority(dir.path, 'other');
-  const ca = await makeAuthority(dir.path, 'ca');
-  const { certFile, keyFile } = await ca.issue('redis', ['DNS:localhost']);
+  const ca = authority(dir.path, await makeAuthority(dir.path, 'ca'));
+  const { certFile, keyFile } = ca.issue('redis', { names: ['DNS:localhost'], notAfter: inDays(2) });
   port = await freePort();
   const files = [`tls-cert-file ${certFile}`, `tls-key-file ${keyFile}`];
   const tls = [`tls-port ${port}`, ...files, `tls-ca-cert-file ${at('ca.crt')}`, 'tls-auth-clients no'];

@@ -191,7 +191,8 @@ async function writeStatus(ingress: IngressTls, draft: PassResult, deps: PassDep
   const advised = withRemedy(verdicts, ingress, deps.namespace);
   const conditions = nextConditions(before.conditions ?? [], advised, generation, nowInSeconds());
   const after: Status = { ...fields, observedGeneration: generation, conditions };
-  deps.telemetry.statusIs({ name: ingress.metadata.name, status: after });
+  const stages = draft.source?.ok ? draft.source.source.facts.stages : undefined;
+  deps.telemetry.statusIs({ name: ingress.metadata.name, status: after, stages });
   const isSame = sameStatus(before, after);
   if (isSame && !draft.secrets?.written.length) return after;
   if (!isSame) await patchStatus(ingress, statusPatch(before, after), deps);

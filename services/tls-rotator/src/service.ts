@@ -10,6 +10,7 @@ import {
   type Running,
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { withReadiness } from '@colonnade/service-kit/vitals';
 import type { TlsRotatorConfig } from './config.ts';
 import { type Controller, startController } from './controller.ts';
 import { rotatorJobs } from './jobs.ts';
@@ -97,7 +98,8 @@ export async function createTlsRotator(
   );
   const { watches } = controller;
   const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => leadership.holder() });
-  started.use(bus.serve({ ...SERVICE, onHandled: telemetry.handled }, routes));
+  const readVitals = withReadiness(health, async () => ({ expiry_stages: telemetry.listExpiryStages() }));
+  started.use(bus.serve({ ...SERVICE, readVitals, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', () => {
     if (!controller.isSynced())
       throw new Error('tls-rotator has not yet loaded its resources from the API server');

@@ -1,9 +1,8 @@
-import type { ColonnadeError } from '@colonnade/contracts';
+import type { ColonnadeError, ExpiryStages } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import type { ReflectorWatcher } from './kube/reflector.ts';
 import { COUNTED, type SyncWatcher } from './secrets/sync.ts';
 import { CONDITIONS, type Status } from './status.ts';
-import { EXPIRY_WARNING_MS } from './verdicts.ts';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -143,21 +142,44 @@ function passEvents(logger: Logger, metrics: Metrics) {
     "Earliest expiry of the source's certificates, in seconds since 1970.",
     ['ingresstls'],
   );
+  const warning = metrics.gauge(
+    'tls_certificate_warning_seconds',
+    'Unix time at which the renewal of the source is overdue.',
+    ['ingresstls'],
+  );
+  const urgent = metrics.gauge(
+    'tls_certificate_urgent_seconds',
+    'Unix time at which `ExpiresSoon` becomes critical, while that is the reason for `Degraded`.',
+    ['ingresstls'],
+  );
+  /** The stages of each IngressTLS's last accepted source. */
+  const accepted = new Map<string, ExpiryStages>();
   const condition = metrics.gauge('tls_condition', '1 if the condition is True.', ['ingresstls', 'type']);
   return {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
     passEnded: () => passes.inc({ outcome: 'ok' }),
-    statusIs({ name, status }: { name: string; status: Status }) {
+    statusIs({ name, status, stages }: { name: string; status: Status; stages: ExpiryStages | undefined }) {
       for (const [state, count] of Object.entries(status.targets ?? {}))
         targets.set({ ingresstls: name, state }, count);
       for (const { type, status: is } of status.conditions ?? [])
         condition.set({ ingresstls: name, type }, is === 'True' ? 1 : 0);
+      const isExpiring = status.conditions?.some(({ reason }) => reason === 'ExpiresSoon');
+      if (stages !== undefined && isExpiring) urgent.set({ ingresstls: name }, stages.urgentAtMs / 1000);
+      else urgent.remove({ ingresstls: name });
       if (status.source === undefined) return;
-      const notAfterMs = Date.parse(status.source.notAfter);
-      expiry.set({ ingresstls: name }, notAfterMs / 1000);
-      if (notAfterMs - Date.now() < EXPIRY_WARNING_MS)
+      expiry.set({ ingresstls: name }, Date.parse(status.source.notAfter) / 1000);
+      if (stages === undefined) return;
+      accepted.set(name, stages);
+      warning.set({ ingresstls: name }, stages.warnAtMs / 1000);
+      if (stages.warnAtMs <= Date.now())
         logger.warn({ ingresstls: name, notAfter: status.source.notAfter }, 'source expires soon');
     },
+    listExpiryStages: () =>
+      Array.from(accepted, ([name, one]) => ({
+        name,
+        warn_at_ms: one.warnAtMs,
+        urgent_at_ms: one.urgentAtMs,
+      })),
     deletionWaits: (facts: { name: string; message: string }) =>
       logger.warn(facts, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
@@ -167,10 +189,12 @@ function passEvents(logger: Logger, metrics: Metrics) {
     },
     /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */
     notLeading() {
-      for (const gauge of [targets, expiry, condition]) gauge.reset();
+      for (const gauge of [targets, expiry, warning, urgent, condition]) gauge.reset();
+      accepted.clear();
     },
     gone(name: string) {
-      expiry.remove({ ingresstls: name });
+      accepted.delete(name);
+      for (const gauge of [expiry, warning, urgent]) gauge.remove({ ingresstls: name });
       for (const state of COUNTED) targets.remove({ ingresstls: name, state });
       for (const type of CONDITIONS) condition.remove({ ingresstls: name, type });
       logger.info({ ingresstls: name }, 'ingresstls gone');

@@ -10,7 +10,12 @@ const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, co
 
 /** Returns the result of a pass that synced every Secret. */
 function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType']): PassResult {
-  const facts = { notAfterMs: Date.now() + 90 * 86_400_000, leafFingerprint: 'a', warnings };
+  const facts = {
+    notAfterMs: Date.now() + 90 * 86_400_000,
+    stages: { warnAtMs: Date.now() + 69 * 86_400_000 },
+    leafFingerprint: 'a',
+    warnings,
+  };
   const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType };
   return { source: { ok: true, source: { facts } as unknown as Source }, secrets };
 }

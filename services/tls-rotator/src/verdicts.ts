@@ -23,9 +23,6 @@ export type PassResult = {
 
 type Verdicts = Record<ConditionType, Verdict>;
 
-/** Warn early enough for someone to order a new certificate. */
-export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
-
 /** Computes the status and conditions after a pass. Fields that the pass did not reach keep their old values. */
 export function judge(before: Status, draft: PassResult): { fields: Status; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
@@ -144,7 +141,7 @@ function degradedVerdict(
       message: `${secrets?.failures[0]?.namespace}: ${secrets?.failures[0]?.reason}`,
     };
   if (unserved !== undefined) return unserved;
-  if (source?.ok && source.source.facts.notAfterMs - Date.now() < EXPIRY_WARNING_MS)
+  if (source?.ok && source.source.facts.stages.warnAtMs <= Date.now())
     return {
       status: 'True',
       reason: 'ExpiresSoon',

@@ -55,7 +55,12 @@ export function expiringCa(dir: string, days: number): string {
   return read(files).cert;
 }
 
-function authority(dir: string, files: { certFile: string; keyFile: string }): Authority {
+/** Formats a time for `notBefore` or `notAfter`. */
+export const inDays = (days: number): string =>
+  new Date(Date.now() + days * 86_400_000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
+
+/** Issues certificates with an existing CA. */
+export function authority(dir: string, files: { certFile: string; keyFile: string }): Authority {
   const signed = (name: string, extensions: string, { notBefore, notAfter, key }: IssueOptions) => {
     const own = place(dir, name);
     if (key === undefined) newKey(own.keyFile);

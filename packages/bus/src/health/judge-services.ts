@@ -12,6 +12,8 @@ const WITHOUT_LOG = 'Records queue in the AUDIT stream. If it fills up, changes 
 const STOPS: Readonly<Record<string, string>> = {
   'pillar-merger': 'Salt gets no pillars.',
   'hook-runner': WITHOUT_HOOK_RUNNER,
+  'tls-rotator':
+    'No certificate is rotated. If you removed it on purpose, run "colonnade health --forget tls-rotator".',
   'audit-sink': `No audit log is being written, and audit searches fail. ${WITHOUT_LOG}`,
 };
 

@@ -134,7 +134,7 @@ export function judgeCopies(
       title: `The ${kind} ${server} is unreachable, so ${quantity(length, 'stream is', 'streams are')} missing a copy`,
       detail: lostHosts.includes(server)
         ? 'Its host is down, so MongoDB, Redis and Sentinel have each lost a member too. Losing another of their hosts would stop the installation. Bring the host back, or replace it.'
-        : 'If another server fails, these streams stop working. If the host is up, start the server or check its log for a full disk.',
+        : 'If another server fails, these streams stop working. If the host is up, restart the server, because it does not recover from a full disk by itself: "systemctl restart colonnade-nats", or "colonnade-exchange" for the exchange.',
     },
   }));
 }

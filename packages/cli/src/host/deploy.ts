@@ -169,7 +169,7 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the hosts that "deploy" installed',
     details:
-      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. Changes nothing. Exits with 8 if a check fails.',
+      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Changes nothing. Exits with 8 if a check fails.',
     options: {
       ...FILE,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
@@ -186,7 +186,8 @@ export const DEPLOY = [
       const row = (one: Finding) => [`${mark(one)} ${one.check}`, one.detail] as const;
       if (session.json) await session.out.json(fromPlain({ findings }));
       else await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row));
-      session.out.note(`${faults.length} of ${findings.length} checks failed`);
+      const checks = findings.filter(({ check }) => check !== 'health');
+      session.out.note(`${faults.length} of ${checks.length} checks failed`);
       return faults.length === 0 ? EXIT.ok : EXIT.differs;
     },
   }),

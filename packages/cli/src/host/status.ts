@@ -1,6 +1,17 @@
 import { type ApiAnswer, createApiClient } from '@colonnade/api-client';
-import type { ConsumerLag, ServiceInstance, StreamFill } from '@colonnade/bus';
-import { ColonnadeError, OPTIONAL_SERVICES, RESTART_NATS, SERVICES } from '@colonnade/contracts';
+import type { ConsumerLag, Inspector, ServiceInstance, StreamFill } from '@colonnade/bus';
+import { judgeProcesses } from '@colonnade/bus/judge-processes';
+import { judgeCopies, judgeProvisioned, judgeStoring } from '@colonnade/bus/judge-streams';
+import {
+  ColonnadeError,
+  describeProblem,
+  type HealthProblem,
+  listProblems,
+  OPTIONAL_SERVICES,
+  RESTART_NATS,
+  SERVICES,
+  unknownState,
+} from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -16,7 +27,7 @@ export const status = defineCommand({
   path: 'status',
   summary: 'show which services are running, and how full the NATS streams are',
   details:
-    'Shows the running services, how full each stream is, and how far behind each reader is. Exits with 8 if a service, a NATS server, the exchange or the store does not respond, if a stream has no active reader, or if NATS cannot store messages. A slow service is reported but is not a failure. tls-rotator is optional, and counts as missing only if it is listed in --expect or COLONNADE_EXPECT. The command connects as the NATS user "operator", so set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
+    'Shows the running services, how full each stream is, and how far behind each reader is. Exits with 8 if a service, a NATS server, the exchange or the store does not respond, if a stream has no active reader, or if NATS cannot store messages. A slow service is reported but is not a failure. The problems that "health" reports are listed too, without changing the exit code. tls-rotator is optional, and counts as missing only if it is listed in --expect or COLONNADE_EXPECT. The command connects as the NATS user "operator", so set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
       help: 'an optional service that must also respond',
@@ -39,11 +50,13 @@ export const status = defineCommand({
     const timeoutMs = Number(secondsIfGiven('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
     await using inspector = await session.inspector(timeoutMs);
     const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
-    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults] = await Promise.all([
-      probeServices(inspector, needed, timeoutMs),
-      inspector.storage(),
-      findApiFaults(session, timeoutMs),
-    ]);
+    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults, problems] =
+      await Promise.all([
+        probeServices(inspector, needed, timeoutMs),
+        inspector.storage(),
+        findApiFaults(session, timeoutMs),
+        findProblems(session, inspector, needed, timeoutMs),
+      ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
       ...unreachable.map((name) => `the NATS server ${name} is unreachable`),
@@ -51,7 +64,7 @@ export const status = defineCommand({
       ...apiFaults,
     ];
     if (session.json) {
-      await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults }));
+      await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults, problems }));
     } else {
       await showServices(session.out, services);
       await showStreams(session.out, streams);
@@ -61,10 +74,40 @@ export const status = defineCommand({
       for (const name of missing) session.out.note(`${name} does not answer`);
       for (const name of unread) session.out.note(`${name} has no active reader`);
       for (const fault of faults) session.out.note(fault);
+      for (const one of problems) session.out.note(`${one.urgency}: ${describeProblem(one)}`);
     }
     return missing.length + unread.length + faults.length === 0 ? EXIT.ok : EXIT.differs;
   },
 });
+
+/** Asks pillar-api for its problems. Without its report, this runs the checks that need only NATS. */
+async function findProblems(
+  { env, chosen }: Session,
+  inspector: Inspector,
+  needed: readonly string[],
+  timeoutMs: number,
+): Promise<HealthProblem[]> {
+  try {
+    const { url, otherUrls = [], token, caFile } = apiSettings(env, chosen);
+    trustAuthority(caFile);
+    const { answer } = await askApi([url, ...otherUrls], '/health', token, timeoutMs);
+    const { problems } = (answer.value ?? {}) as { problems?: HealthProblem[] };
+    if (Array.isArray(problems)) return problems;
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+  }
+  const survey = await inspector.survey();
+  const { streams, consumers, vitals, storageFault } = survey;
+  const lacks = ['store', 'exchange', 'hook-runner', 'tls-rotator'] as const;
+  const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
+  return listProblems([
+    ...judgeProcesses(survey, needed),
+    ...(storageFault === undefined ? judgeProvisioned(streams, consumers) : []),
+    ...judgeStoring(streams, vitals),
+    ...judgeCopies('NATS server', streams),
+    unknownState("pillar-api's report", advice, lacks),
+  ]);
+}
 
 const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
   store: 'the store is down, or MongoDB has no majority',
@@ -81,7 +124,7 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
   try {
     const { url: first, otherUrls = [], token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    const { url, answer } = await askReadiness([first, ...otherUrls], token, timeoutMs);
+    const { url, answer } = await askApi([first, ...otherUrls], '/readyz', token, timeoutMs);
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [
@@ -103,16 +146,17 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
  * Gives each address the full timeout, because an unresponsive host would use up a shared one.
  * @throws ColonnadeError from the last address
  */
-async function askReadiness(
+async function askApi(
   [url = '', ...others]: readonly string[],
+  path: string,
   token: string,
   timeoutMs: number,
 ): Promise<{ url: string; answer: ApiAnswer }> {
   try {
-    return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', '/readyz') };
+    return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
   } catch (thrown) {
     if (others.length === 0) throw thrown;
-    return await askReadiness(others, token, timeoutMs);
+    return await askApi(others, path, token, timeoutMs);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Answer } from '@colonnade/api-client';
 import { tellAction } from '@colonnade/api-client/audit-sentences';
-import { AUDIT_KINDS } from '@colonnade/contracts';
+import { AUDIT_KINDS, describeProblem, OPTIONAL_SERVICES, quantity } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -73,14 +73,31 @@ export const OVERVIEW = [
       return EXIT.differs;
     },
   }),
-  apiCommand('health', {
+  defineCommand({
+    path: 'health',
     summary: 'list the problems that need attention, and what to do about them',
+    options: {
+      forget: {
+        help: 'stop expecting an optional service that you have removed (requires admin)',
+        value: 'SERVICE',
+        choices: [...OPTIONAL_SERVICES],
+      },
+    },
     examples: [
-      ['health', 'problems, services, readers and expiry dates'],
+      ['health', 'the problems, and a summary of what is fine'],
       ['colonnade health --json | jq .problems', 'in a script'],
+      ['health --forget tls-rotator', 'after you uninstall tls-rotator'],
     ],
     calls: 'GET /health',
-    async shows(session, report) {
+    async run(session, { options }) {
+      const api = session.api();
+      if (options.forget !== undefined) {
+        await api.call('DELETE /health/services/:name', {
+          params: { name: options.forget as 'tls-rotator' },
+        });
+        session.out.note(`${options.forget} is no longer expected`);
+      }
+      const report = await api.call('GET /health', {});
       await show(session, report, healthFields);
       if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
     },
@@ -126,12 +143,32 @@ export const OVERVIEW = [
   }),
 ];
 
-function healthFields({ problems, services, processes = [], readers, ends }: Answer<'GET /health'>): Field[] {
+function healthFields({
+  problems,
+  services,
+  processes = [],
+  members = [],
+  readers,
+  ends,
+}: Answer<'GET /health'>): Field[] {
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
     ['problems', String(problems.length)],
-    ...problems.map((one): Field => [one.urgency, `${one.title}. ${one.detail}`]),
-    ...services.map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
+    ...problems.map((one): Field => [one.urgency, describeProblem(one)]),
+    ...Array.from(
+      Map.groupBy(services, ({ name }) => name),
+      ([name, all]): Field => {
+        const versions = [...new Set(all.map(({ version }) => version))].join(' and ');
+        const since = all
+          .map(({ started_at }) => started_at)
+          .sort()
+          .at(-1);
+        return [
+          name,
+          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}since ${since}`,
+        ];
+      },
+    ),
     ...Array.from(
       hosts,
       ([host, running]): Field => [
@@ -139,8 +176,24 @@ function healthFields({ problems, services, processes = [], readers, ends }: Ans
         running.map(({ service, role }) => (role ? `${service} (${role})` : service)).join(', '),
       ],
     ),
-    ...readers.map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
-    ...ends.map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),
+    ...Array.from(
+      Map.groupBy(members, ({ kind }) => kind),
+      ([kind, all]): Field => {
+        const working = all.filter(({ fault }) => fault === null).length;
+        return [kind, `${working} of ${quantity(all.length, 'member')} working`];
+      },
+    ),
+    ...readers
+      .filter(({ waiting }) => Number(waiting) > 0)
+      .map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
+    // The list starts with the earliest expiry.
+    ...Array.from(
+      Map.groupBy(ends, ({ kind }) => kind),
+      ([kind, [first, ...later]]): Field => [
+        `${kind}s`,
+        `${later.length + 1}, and the first expires ${first?.at} (${kind} ${first?.name})`,
+      ],
+    ),
   ];
 }
 
@@ -150,7 +203,7 @@ function nextSteps({ problems }: Answer<'GET /health'>): string[] {
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
   return [
     ...[...events].map((event) => `to see the hook's runs: colonnade hooks history --event ${event}`),
-    'see docs/operate/monitoring.md for what each check means, and docs/operate/troubleshooting.md for remedies',
+    'see docs/operate/monitoring.md for what health checks, and docs/operate/troubleshooting.md for remedies',
   ];
 }
 

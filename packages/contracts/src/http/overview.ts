@@ -4,6 +4,7 @@ import { zBridgeKeyUse } from '../bridge-key-use.ts';
 import { int } from '../codec.ts';
 import { zIssuerState } from '../issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
+import { zMember } from '../vitals.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
@@ -44,6 +45,8 @@ const zHealthReport = z.strictObject({
       }),
     )
     .optional(),
+  /** The servers of MongoDB, and those of a Redis that has Sentinels. Absent before 0.5.0. */
+  members: z.array(z.strictObject(zMember.shape)).optional(),
   /** The result of each process's last check of each sign-in issuer. Absent before 0.4.0. */
   issuers: z.array(zIssuerState).optional(),
   /** The bridge keys that masters have used in the last day, or since the mergers started. Absent before 0.4.0. */
@@ -89,6 +92,14 @@ export const OVERVIEW_OPERATIONS = [
     scope: 'estate',
     audited: { verb: 'get' },
     answer: zHealthReport,
+  }),
+  operation('DELETE /health/services/:name', {
+    summary: 'Stops expecting an optional service that has been removed. It is expected again if it responds',
+    permission: 'service:write',
+    scope: 'estate',
+    params: z.strictObject({ name: z.enum(['tls-rotator'], 'must be an optional service: tls-rotator') }),
+    audited: { resource: 'health', subresource: 'services' },
+    example: { params: { name: 'tls-rotator' } },
   }),
   operation('GET /counts', {
     summary: 'Counts the minions of each master and of each collection, including its descendants',

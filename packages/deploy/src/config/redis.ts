@@ -17,7 +17,7 @@ export const BRIDGE = 'colonnade-bridge';
 const FAILOVER =
   '+multi +exec +slaveof +replicaof +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
 const ASK_SENTINEL =
-  '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|sentinels +subscribe &+switch-master';
+  '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|sentinels +subscribe &+switch-master';
 
 /** The masters that have a Redis user. */
 export const mastersIn = (secrets: Secrets): string[] =>
@@ -90,7 +90,7 @@ exec redis-server "$PWD/redis.conf"
   };
 }
 
-/** The files of one Sentinel. A client without a password can only ask where the primary is. */
+/** The files of one Sentinel. A client without a password can only ask where the servers are. */
 export function sentinelFiles(site: Installation, host: string): Files {
   const password = site.secrets.get('sentinel');
   const given = `${configDir('sentinel')}/sentinel.conf`;

@@ -7,9 +7,7 @@ import { messageOf } from '../text.ts';
 import { runtimeOf } from './install.ts';
 import { runOn, startOn } from './shell.ts';
 
-const MAX_SKEW_MS = 2000;
-
-/** @throws Error if the host's clock differs from ours by more than two seconds */
+/** @throws Error if the host's clock differs from ours by too much */
 export async function checkClock(site: Installation, host: string): Promise<string> {
   // Read the clock over an open connection, so that login time does not count as skew.
   const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s');
@@ -21,7 +19,7 @@ export async function checkClock(site: Installation, host: string): Promise<stri
   const theirs = Number(String(await next())) * 1000;
   const skewMs = Math.max(0, asked - (theirs + 1000), theirs - Date.now());
   await ended;
-  if (skewMs <= MAX_SKEW_MS) return 'agrees with this machine';
+  if (skewMs <= HEALTH_CHECKS.clock.limits.skewMs) return 'agrees with this machine';
   throw new Error(
     `the clock differs from this machine's by ${Math.round(skewMs / 1000)} s: tokens and grants need NTP on every host`,
   );

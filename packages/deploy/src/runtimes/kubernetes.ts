@@ -2,7 +2,7 @@ import { PAUSED } from '../backup/manifest.ts';
 import { authority } from '../certificates.ts';
 import { filesOf } from '../config/files.ts';
 import { natsSpaceMib } from '../config/nats.ts';
-import { hostsOf, type Installation, type Instance, isStateless } from '../installation.ts';
+import { hostsOf, type Installation, type Instance, isStateless, minimumOf } from '../installation.ts';
 import { DEFAULT_PORTS, isNats, isService, PARTS, type Part, SERVICES } from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
 import { commandPod, hasOwnAccount, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
@@ -162,7 +162,7 @@ function autoscaler(site: Installation, part: Part): Manifest {
   // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
   // missing.
   const metrics = part === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
-  const minReplicas = Number((isService(part) && site.description.instances?.[part]) || 2);
+  const minReplicas = minimumOf(site, part);
   return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', part, {
     spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },
   });

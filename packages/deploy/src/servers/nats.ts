@@ -4,7 +4,7 @@ import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
 import { PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
-import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
+import { hostsOf, type Installation, instancesOf, minimumOf, reachable } from '../installation.ts';
 import { LEAST_CLUSTER_NATS, type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
@@ -195,6 +195,10 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
     placement: site.description.kubernetes
       ? []
       : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
+    minimums: site.description.kubernetes
+      ? Object.fromEntries(SERVICES.map((one) => [one, minimumOf(site, one)]))
+      : {},
+    servers: hostsOf(site, 'nats'),
   });
   if (plan.changes.length > 0)
     site.say(`NATS: ${quantity(plan.changes.length, 'change')} to streams and readers`);

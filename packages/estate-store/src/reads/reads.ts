@@ -22,6 +22,7 @@ type Reads = RecordReads &
     | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
     | 'wasApplied'
+    | 'getLease'
   >;
 
 /**
@@ -73,6 +74,7 @@ export function createReads(
     findMoves: (key) => readMoment((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
     wasApplied: (tick) => read((rows) => rows.has('notes', { id: appliedKey(tick) })),
+    getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readMoment((rows) => readBranch(rows, id)),
     findIdempotent: (scope) =>
       read(async (rows) => {

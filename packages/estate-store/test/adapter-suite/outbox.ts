@@ -79,7 +79,9 @@ export function testOutbox(create: h.CreateHarness): void {
       );
       await store.releaseLease(NAME, 'r2');
       assert.equal(await store.acquireLease(NAME, 'r2', TTL_MS), undefined, 'only its holder releases it');
+      assert.deepEqual([await store.getLease(NAME), await store.getLease('none')], [renewed, undefined]);
       await store.releaseLease(NAME, 'r1');
+      assert.equal((await store.getLease(NAME))?.expiresAtMs, 0);
       const second = await mustAcquire(store, 'r2');
       assert.ok(second.fence > first.fence);
       assert.notEqual(await store.acquireLease('another', 'r1', TTL_MS), undefined);

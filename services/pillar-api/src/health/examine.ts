@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import { judgeFlows } from '@colonnade/bus/judge-flows';
-import { findLostHosts, judgeServices } from '@colonnade/bus/judge-services';
+import { findSilent, judgeProcesses } from '@colonnade/bus/judge-processes';
+import { findLostHosts } from '@colonnade/bus/judge-services';
 import {
   judgeCopies,
   judgeFill,
@@ -12,10 +13,9 @@ import {
   type Call,
   ColonnadeError,
   type Evidence,
-  OPTIONAL_SERVICES,
   SERVICE_EVENTS_STREAM,
-  SERVICES,
   tlsStatus,
+  unknownState,
   type Vitals,
   withUnknowns,
 } from '@colonnade/contracts';
@@ -30,15 +30,16 @@ import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
-import { judgeDisk, judgeDisks } from './judge-disks.ts';
+import { judgeDisk, judgeDisks, judgeUnreadable } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeIssuers } from './judge-issuers.ts';
 import { judgeMerges } from './judge-merges.ts';
 import { judgeRootKey } from './judge-root-key.ts';
-import { judgeRotation } from './judge-rotation.ts';
+import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeSaltBoxListeners } from './judge-salt-box-listeners.ts';
+import { expectOptionalServices } from './optional-services.ts';
 import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
@@ -80,6 +81,7 @@ export function createExaminer(parts: Parts): Examine {
     const ask = <T>(who: keyof typeof SOURCES, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
+        if (findings.some(({ about }) => about === who)) return undefined;
         findings.push(
           unanswering(who, `${who} is unreachable`, `${thrown.message}. ${TRY_AGAIN}`, SOURCES[who]),
         );
@@ -89,10 +91,13 @@ export function createExaminer(parts: Parts): Examine {
     // Waiting for a stream has used up the call's time budget, so a healthy service would seem unreachable.
     const askable = survey?.storageFault === undefined ? survey?.services : [];
     const runs = (service: string) => askable?.some(({ name }) => name === service);
-    const [subscribers, ...others] = await Promise.all([
-      examineSubscribers(parts),
+    const [subscribers, optional, ...others] = await Promise.all([
+      ask('The store', examineSubscribers(parts)).then((seen) => seen ?? { findings: [], reached: [] }),
+      ask('The store', expectOptionalServices(store, survey?.services ?? [])),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
-      runs('tls-rotator') ? ask('tls-rotator', examineIngressCertificates(bus, call)) : [],
+      runs('tls-rotator')
+        ? ask('tls-rotator', examineIngressCertificates(bus, survey?.vitals ?? [], call))
+        : [],
       ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)).then(
         async (found) => {
           if (found === undefined) return undefined;
@@ -109,7 +114,8 @@ export function createExaminer(parts: Parts): Examine {
         },
       ),
     ]);
-    const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
+    const ofBus =
+      survey && (await ask('NATS', examineSurvey(bus, survey, optional ?? [], subscribers.reached)));
     findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));
     findings.push(...judgeGenerated(parts.generator.lastPass()));
     const missing: Evidence[] = [];
@@ -132,12 +138,17 @@ function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
   };
 }
 
-async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonly Reached[]) {
+async function examineSurvey(
+  bus: Parts['bus'],
+  survey: Survey,
+  optional: readonly string[],
+  inboxes: readonly Reached[],
+) {
   const { services, streams, consumers, vitals, notes, storageFault } = survey;
   const pinged = services.map(({ name }) => name);
-  const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter((service) => !pinged.includes(service));
+  const silent = findSilent(survey, optional);
   const ofProcesses = [
-    ...judgeServices(silent, vitals, notes.placement, pinged),
+    ...judgeProcesses(survey, optional),
     ...judgeBridge(vitals, pinged),
     ...judgeSaltBox(vitals),
     ...judgeSaltBoxListeners(vitals),
@@ -147,6 +158,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
     ...judgeIssuers(vitals),
     ...judgeFailedEvents(vitals),
     ...judgeDisks(vitals),
+    ...judgeUnreadable(vitals),
     ...judgeOwnCertificates([...vitals, notes]),
     ...judgeBackup(notes.lastBackup),
   ];
@@ -182,13 +194,17 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
  * Checks when tls-rotator's source certificates expire, and which rotations need attention.
  * @throws ColonnadeError `unavailable`
  */
-async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
-  const { items } = await bus.request(tlsStatus, {}, call);
-  const ends = items.flatMap(({ name, source }) => {
-    const endMs = Date.parse(source.not_after ?? '');
-    return Number.isNaN(endMs) ? [] : judgeEnd('ingress_certificate', name, endMs);
-  });
-  return [...ends, ...items.map(judgeRotation)];
+async function examineIngressCertificates(
+  bus: Parts['bus'],
+  vitals: readonly Vitals[],
+  call: Call,
+): Promise<Finding[]> {
+  const { items, leader } = await bus.request(tlsStatus, {}, call);
+  const findings = [...items.flatMap((one) => judgeSourceEnd(one, vitals)), ...items.map(judgeRotation)];
+  if (leader !== null) return findings;
+  const detail =
+    'No tls-rotator leads, so nothing is rotated and their status may be outdated. Check its log.';
+  return [...findings, unknownState('the current state of the rotations', detail, ['tls-rotator'])];
 }
 
 async function examineStore(store: EstateStore, vitals: readonly Vitals[], outboxMaxAgeMs: number) {

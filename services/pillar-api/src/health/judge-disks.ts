@@ -1,4 +1,4 @@
-import { HEALTH_CHECKS, type Vitals } from '@colonnade/contracts';
+import { HEALTH_CHECKS, unknownState, type Vitals } from '@colonnade/contracts';
 import type { Finding } from './finding.ts';
 
 const MIB = 1024 * 1024;
@@ -29,4 +29,18 @@ export function judgeDisk(about: string, folder: string, { freeBytes, totalBytes
     detail: `Free up space on the file system of ${folder}, or enlarge it.`,
   } as const;
   return { check: 'disk', about, used, problem };
+}
+
+/** Reports the folders and certificate files that a process could not examine. */
+export function judgeUnreadable(
+  vitals: readonly Pick<Vitals, 'service' | 'host' | 'unreadable'>[],
+): Finding[] {
+  return vitals.flatMap(({ service, host, unreadable = [] }) =>
+    unreadable.map(({ path, cause }) =>
+      unknownState(
+        `${path} of ${service} on ${host}`,
+        `Check that it exists and that ${service} can read it. Cause: ${cause}`,
+      ),
+    ),
+  );
 }

@@ -1,5 +1,12 @@
 import type { LastBackup } from '@colonnade/bus';
-import { HEALTH_CHECKS, plural, quantity, type Vitals } from '@colonnade/contracts';
+import {
+  type ExpiryStages,
+  HEALTH_CHECKS,
+  nearsEndAt,
+  plural,
+  quantity,
+  type Vitals,
+} from '@colonnade/contracts';
 import type { Finding } from './finding.ts';
 
 const DAY_MS = 86_400_000;
@@ -14,26 +21,39 @@ const ENDS = {
 };
 const NEW_CA = 'It is a CA. Replace it, and every certificate that it issued.';
 
-/** Reports a certificate or token as a problem starting two weeks before it expires. */
+/** Reports a certificate or token that is close to its end. It is urgent once it has expired, or from `urgentAtMs`. */
 export function judgeEnd(
   check: keyof typeof ENDS,
   about: string,
   endsAtMs: number,
-  detail = ENDS[check],
+  {
+    detail = ENDS[check],
+    warnAtMs = endsAtMs - HEALTH_CHECKS[check].limits.leftMs,
+    urgentAtMs = endsAtMs,
+  }: Partial<ExpiryStages> & { detail?: string } = {},
 ): Finding {
-  const leftMs = endsAtMs - Date.now();
-  if (leftMs > HEALTH_CHECKS[check].limits.leftMs) return { check, about, endsAtMs };
-  const days = Math.ceil(leftMs / DAY_MS);
+  if (Date.now() < warnAtMs) return { check, about, endsAtMs };
+  const days = Math.ceil((endsAtMs - Date.now()) / DAY_MS);
   const when = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
   const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${when}`;
-  return { check, about, endsAtMs, problem: { urgency: days <= 0 ? 'now' : 'soon', title, detail } };
+  return {
+    check,
+    about,
+    endsAtMs,
+    problem: { urgency: Date.now() >= urgentAtMs ? 'now' : 'soon', title, detail },
+  };
 }
 
 /** Checks the installation's own certificates. If several share a name, the first to expire is used. */
 export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
   const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
-  return Array.from(new Map(all.map((one) => [one.name, one])).values(), ({ name, is_ca, ends_at_ms }) =>
-    judgeEnd('own_certificate', `of ${name}`, ends_at_ms, is_ca ? NEW_CA : undefined),
+  return Array.from(
+    new Map(all.map((one) => [one.name, one])).values(),
+    ({ name, is_ca, ends_at_ms, lifetime_ms }) =>
+      judgeEnd('own_certificate', `of ${name}`, ends_at_ms, {
+        ...(is_ca && { detail: NEW_CA }),
+        warnAtMs: nearsEndAt(ends_at_ms, lifetime_ms, HEALTH_CHECKS.own_certificate.limits),
+      }),
   );
 }
 

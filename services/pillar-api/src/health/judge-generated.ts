@@ -11,12 +11,9 @@ export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding
     return { check: 'generated', about, problem: { urgency: isUrgent ? 'now' : 'soon', title, detail } };
   });
   const roots = (pass?.authorities ?? []).map(({ name, expires_at_ms }) =>
-    judgeEnd(
-      'own_certificate',
-      `of the CA ${name}`,
-      expires_at_ms,
-      `Replace it with "colonnade ca rotate ${name}".`,
-    ),
+    judgeEnd('own_certificate', `of the CA ${name}`, expires_at_ms, {
+      detail: `Replace it with "colonnade ca rotate ${name}".`,
+    }),
   );
   return [...overdue, ...roots];
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeRotation } from './judge-rotation.ts';
+import { judgeOwnCertificates } from './judge-ends.ts';
+import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {
   const judge = (status: 'True' | 'False', reason: string) => {
@@ -14,4 +15,25 @@ test('a Degraded IngressTLS is a problem, unless the only reason is an expiring 
   });
   assert.equal(judge('True', 'ChainIncomplete')?.urgency, 'soon');
   assert.deepEqual([judge('False', 'AsExpected'), judge('True', 'ExpiresSoon')], [undefined, undefined]);
+});
+
+const DAY_MS = 86_400_000;
+const inDays = (days: number) => Date.now() + days * DAY_MS;
+
+test("a source's expiry is judged by the stages that tls-rotator reports", () => {
+  const source = { not_after: new Date(inDays(2)).toISOString() };
+  const judge = (warn: number, urgent: number) => {
+    const expiry_stages = [{ name: 'common', warn_at_ms: inDays(warn), urgent_at_ms: inDays(urgent) }];
+    return judgeSourceEnd({ name: 'common', source }, [{ expiry_stages }])[0]?.problem?.urgency;
+  };
+  assert.deepEqual([judge(0.5, 1), judge(-1, 1), judge(-2, -1)], [undefined, 'soon', 'now']);
+  assert.equal(judgeSourceEnd({ name: 'common', source }, [])[0]?.problem?.urgency, 'now');
+});
+
+test("one of the installation's own short-lived certificates is a problem only once its renewal is overdue", () => {
+  const judge = (left: number) => {
+    const certificates = [{ name: 'NATS', is_ca: false, ends_at_ms: inDays(left), lifetime_ms: 6 * DAY_MS }];
+    return judgeOwnCertificates([{ certificates }])[0]?.problem?.urgency;
+  };
+  assert.deepEqual([judge(2), judge(1), judge(-1)], [undefined, 'soon', 'now']);
 });

@@ -1,5 +1,6 @@
-import type { TlsReport } from '@colonnade/contracts';
+import { HEALTH_CHECKS, type TlsReport, type Vitals } from '@colonnade/contracts';
 import type { Finding } from './finding.ts';
+import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNINGS = new Set(['SourceNotYetValid', 'ChainIncomplete', 'CABundleExpired', 'OtherSecretType']);
@@ -13,4 +14,22 @@ export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'co
   const { reason, message: detail } = degraded;
   const title = `The rotation of ${name} needs attention: ${reason}`;
   return { ...finding, problem: { urgency: WARNINGS.has(reason) ? 'soon' : 'now', title, detail } };
+}
+
+/** Checks when a source expires. An older tls-rotator reports no stages, so its certificates count as long-lived. */
+export function judgeSourceEnd(
+  { name, source }: Pick<TlsReport, 'name'> & { source: Pick<TlsReport['source'], 'not_after'> },
+  vitals: readonly Pick<Vitals, 'expiry_stages'>[],
+): Finding[] {
+  // A source that has never been valid makes its IngressTLS `Degraded`.
+  if (source.not_after === undefined) return [];
+  const endMs = Date.parse(source.not_after);
+  const stages = vitals.flatMap(({ expiry_stages = [] }) => expiry_stages).find((one) => one.name === name);
+  const urgentAtMs = stages?.urgent_at_ms ?? endMs - HEALTH_CHECKS.ingress_certificate.limits.urgentMs;
+  return [
+    judgeEnd('ingress_certificate', name, endMs, {
+      ...(stages && { warnAtMs: stages.warn_at_ms }),
+      urgentAtMs,
+    }),
+  ];
 }

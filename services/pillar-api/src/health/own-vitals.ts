@@ -1,4 +1,6 @@
 import path from 'node:path';
+import type { OwnVitals } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { PillarApiConfig } from '../config.ts';
 
@@ -10,10 +12,13 @@ type Settings = Pick<PillarApiConfig, 'store'> &
     >
   >;
 
-/** Reads the disk of an SQLite store, and the certificates of NATS, the exchange and MongoDB. */
-export function createOwnVitals(config: Settings) {
+/** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
+export function createOwnVitals(
+  config: Settings,
+  estate: Pick<EstateStore, 'listMembers'>,
+): () => Promise<OwnVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
-  return createVitalsReader({
+  const read = createVitalsReader({
     folders: store.kind === 'sqlite' ? [path.dirname(store.path)] : [],
     certificateFiles: [natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile],
     servers: [
@@ -21,6 +26,10 @@ export function createOwnVitals(config: Settings) {
       ...listNats('the exchange', config.exchangeUrl, exchangeCaFile),
       ...(store.kind === 'mongodb' ? listMongodb(store.url, storeCaFile) : []),
     ],
+  });
+  return async () => ({
+    ...(await read()),
+    members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),
   });
 }
 

@@ -1,3 +1,4 @@
+import { listMembers } from '@colonnade/bus/judge-members';
 import { HEALTH_CHECKS, type HealthReport, LIMITS, listProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
@@ -30,6 +31,7 @@ export function reportHealth(
         ...(hook_runner && { role: hook_runner.role }),
       }))
       .sort((a, b) => a.host.localeCompare(b.host) || a.service.localeCompare(b.service)),
+    members: listMembers(vitals),
     issuers: listIssuerStates(vitals),
     bridge_keys: listBridgeKeyUses(vitals),
     streams: streams.map(({ name, messages, bytes, maxBytes }) => ({

@@ -33,13 +33,12 @@ const SILENT_EXCHANGE = unanswering(
   ['exchange'],
 );
 
-/** Inspects every inbox without changing any. */
+/**
+ * Inspects every inbox without changing any.
+ * @throws ColonnadeError `unavailable` if the store is
+ */
 export async function examineSubscribers({ store, subscriptions, config }: SubscriberParts): Promise<Seen> {
-  // An unreachable store gets its own finding.
-  const subscribers = await readSubscribers(store).then(
-    (all) => [...all.values()],
-    () => [],
-  );
+  const subscribers = [...(await readSubscribers(store)).values()];
   const reached = subscribers.map((one) => unasked(one, 'the exchange'));
   if (config.exchangeUrl === undefined)
     return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached };

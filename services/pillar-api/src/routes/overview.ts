@@ -2,6 +2,7 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainNow } from '../explain/explain.ts';
+import { forgetService } from '../health/optional-services.ts';
 import { reportHealth } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
@@ -39,6 +40,10 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
     implement('GET /health', async ({ principal, call }) => ({
       body: reportHealth(await examine(call), principal),
     })),
+    implement('DELETE /health/services/:name', async ({ params, call }) => {
+      await forgetService(estate.store, params.name, (await examine(call)).survey?.services);
+      return {};
+    }),
     implement('GET /counts', async () => ({ body: await countMinions() })),
     implement('GET /pillars/:pid/impact', async (input) => {
       const pillar = await pillarsOf(estate).find(input);

@@ -67,6 +67,24 @@ export function createRedis(
   return redis;
 }
 
+/** Creates an unopened connection to one Sentinel, which does not reconnect. */
+export function createSentinel(address: RedisAddress, where: { host: string; port: number }): Redis {
+  const { sentinelUsername: username, sentinelPassword: password, sentinelTLS: tls } = whereIs(address);
+  return new Redis({
+    ...where,
+    ...(username && { username }),
+    ...(password && { password }),
+    ...(tls && { tls }),
+    disableClientInfo: true,
+    protocol: 2,
+    lazyConnect: true,
+    enableReadyCheck: false,
+    retryStrategy: () => null,
+    connectTimeout: 2 * COMMAND_TIMEOUT_MS,
+    commandTimeout: 2 * COMMAND_TIMEOUT_MS,
+  });
+}
+
 function whereIs({ url, sentinels, caFile, serverName }: RedisAddress): RedisOptions {
   const { hostname: host, port, protocol } = new URL(url);
   const isTls = protocol === 'rediss:';

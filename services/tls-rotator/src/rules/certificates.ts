@@ -1,5 +1,7 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import type { ExpiryStages } from '@colonnade/contracts';
+import { stagesOf } from './expiry.ts';
 
 /** The contents of the source Secret. */
 export type SourceMaterial = {
@@ -23,6 +25,7 @@ export type SourceFacts = {
   extraKey: string | undefined;
   /** The earliest expiry among the certificates to be written, in epoch milliseconds. */
   notAfterMs: number;
+  stages: ExpiryStages;
   /** The SHA-256 of the leaf, in hex. */
   leafFingerprint: string;
   /** The SHA-256 of `crt`. */
@@ -85,12 +88,14 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
   const unreadable = contextFault(written);
   if (unreadable !== undefined) return { ok: false, faults: [unreadable] };
   const { extraKey, unusedCa } = material;
+  const all = [...chain.certificates, ...(trusted ?? [])];
   return {
     ok: true,
     facts: {
       ...written,
       extraKey: extraKey === undefined ? undefined : writeBlocks(extraKey),
-      notAfterMs: Math.min(...[...chain.certificates, ...(trusted ?? [])].map((c) => Date.parse(c.validTo))),
+      notAfterMs: Math.min(...all.map((c) => Date.parse(c.validTo))),
+      stages: stagesOf(all),
       chainFingerprint: hashOf(written.crt),
       leafFingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
       caBundle: trusted === undefined ? undefined : writeBundle(trusted),

@@ -84,7 +84,7 @@ function Report({ report }: { report: HealthReport }) {
   );
 }
 
-function ProblemItem({ kind, urgency, title, detail, run }: HealthProblem) {
+function ProblemItem({ kind, urgency, title, detail, run, unknown }: HealthProblem) {
   const [isAsking, setAsking] = useState(false);
   const action = useAction();
   const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');
@@ -98,6 +98,7 @@ function ProblemItem({ kind, urgency, title, detail, run }: HealthProblem) {
       <div>
         <h2>{title}</h2>
         <p>{detail}</p>
+        {unknown && <p>Until then, these checks are unknown: {unknown.join(', ')}.</p>}
       </div>
       {isOfGeneration && mayEverywhere('pillar:write') && (
         <Button onClick={() => action.run(generate)}>Generate all policies again</Button>

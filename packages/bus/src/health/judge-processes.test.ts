@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Finding, listProblems, unanswering, type Vitals, withUnknowns } from '@colonnade/contracts';
+import { judgeMembers } from './judge-members.ts';
+import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
+
+const told = (findings: readonly Finding[]) =>
+  listProblems(findings).map((one) => `${one.urgency}: ${one.title}`);
+const processes = (service: string, pinged: number, reported: number) => ({
+  services: Array.from({ length: pinged }, () => ({ name: service })),
+  vitals: Array.from({ length: reported }, () => ({ service }) as Vitals),
+});
+
+test('the majority decides which clock is wrong, and a slow survey is not a difference', () => {
+  const judge = (offsets: Record<string, number>, windowMs = 1000) =>
+    told(
+      judgeClocks(
+        Object.entries(offsets).map(([host, ms]) => ({ host, clock_ms: 1e12 + ms })),
+        windowMs,
+      ),
+    );
+  assert.deepEqual(judge({ a: 0, b: 500, c: 2900 }), []);
+  assert.deepEqual(judge({ a: 0, b: 0, c: 9000 }, 8000), []);
+  assert.deepEqual(judge({ a: 0, b: 0, c: 9000 }), ['soon: The clock of c is 9 s ahead of the other hosts']);
+  assert.deepEqual(judge({ a: -60_000, b: 0, c: 0 }), ['now: The clock of a is 60 s behind the other hosts']);
+});
+
+test('a standby counts toward a minimum, and a service that is gone is left to its own check', () => {
+  const judge = (pinged: number, reported: number) =>
+    told(judgeMinimums(processes('hook-runner', pinged, reported), { 'hook-runner': 2 }));
+  assert.deepEqual([judge(1, 2), judge(3, 3), judge(0, 0)], [[], [], []]);
+  assert.deepEqual(judge(1, 1), ['soon: hook-runner has 1 of its 2 processes']);
+});
+
+test('a process that sends no vitals makes the checks that need them unknown', () => {
+  assert.deepEqual(judgeUnreported(processes('crypto-kms', 2, 2)), []);
+  const [problem] = listProblems(judgeUnreported(processes('crypto-kms', 2, 1)));
+  assert.equal(problem?.title, 'Unknown: health cannot read the report of crypto-kms');
+  assert.ok(problem.unknown?.includes('root_key') && !problem.unknown.includes('references'));
+});
+
+test('missing evidence gets its own problem only if no other problem explains it', () => {
+  const outage = unanswering('The store', 'The store is unreachable', '', ['store']);
+  assert.deepEqual(told(withUnknowns([outage], ['store', 'hook-runner'])), [
+    'now: The store is unreachable',
+    'soon: Unknown: health cannot read hook-runner',
+  ]);
+});
+
+test('a process that stays unready is a problem, which is urgent if no other is ready', () => {
+  const on = (host: string, check: string, for_ms: number) => ({
+    service: 'pillar-merger',
+    host,
+    unready: [{ check, reason: 'no primary', for_ms }],
+  });
+  assert.deepEqual(told(judgeReadiness([on('a', 'store', 5000), on('b', 'bridge', 60_000)])), []);
+  const title = 'pillar-merger on a is running but not ready';
+  assert.deepEqual(told(judgeReadiness([on('a', 'store', 60_000), on('b', 'store', 0)])), [`soon: ${title}`]);
+  assert.deepEqual(told(judgeReadiness([on('a', 'store', 60_000)])), [`now: ${title}`]);
+});
+
+test('a member that only one host cannot reach points to the network, and a lost majority is urgent', () => {
+  const view = (host: string, ...down: string[]) => ({
+    host,
+    members: ['a', 'b', 'c'].map((address) => ({
+      kind: 'MongoDB',
+      address,
+      fault: down.includes(address) ? 'does not answer' : null,
+    })),
+  });
+  const [cut, ...others] = listProblems(judgeMembers([view('a', 'b'), view('c')]));
+  assert.deepEqual([cut?.urgency, others], ['soon', []]);
+  assert.match(cut?.detail ?? '', /works from c but not from a/u);
+  assert.deepEqual(told(judgeMembers([view('a', 'b', 'c')])), [
+    'now: The MongoDB member b does not answer',
+    'now: The MongoDB member c does not answer',
+  ]);
+});

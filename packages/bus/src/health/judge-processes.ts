@@ -1,0 +1,117 @@
+import {
+  type Finding,
+  HEALTH_CHECKS,
+  OPTIONAL_SERVICES,
+  quantity,
+  SERVICES,
+  unknownState,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { Survey } from '../inspect.ts';
+import { judgeMembers } from './judge-members.ts';
+import { judgeServices } from './judge-services.ts';
+
+type Processes = { services: readonly { name: string }[]; vitals: readonly Vitals[] };
+
+/** The readiness checks whose failures another health check reports, with better advice. */
+const REPORTED_ELSEWHERE = new Set(['bridge', 'salt-box', 'outbox', 'exchange']);
+
+/**
+ * Checks that everything that should be running is, and that it is fit to work.
+ * @param optional the optional services that are expected too
+ */
+export function judgeProcesses(survey: Survey, optional: readonly string[]): Finding[] {
+  const { services, vitals, notes, vitalsWindowMs } = survey;
+  const pinged = services.map(({ name }) => name);
+  return [
+    ...judgeServices(findSilent(survey, optional), vitals, notes.placement, pinged),
+    ...judgeMinimums(survey, notes.minimums),
+    ...judgeUnreported(survey),
+    ...judgeReadiness(vitals),
+    ...judgeClocks(vitals, vitalsWindowMs),
+    ...judgeMembers(vitals),
+  ];
+}
+
+/** Lists the expected services that have no responding process. */
+export function findSilent({ services }: Processes, optional: readonly string[]): string[] {
+  const expected = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || optional.includes(name));
+  return expected.filter((service) => !services.some(({ name }) => name === service));
+}
+
+/** A standby sends vitals but answers no ping, while a slow process may answer only the ping. */
+function count({ services, vitals }: Processes, service: string): { pinged: number; reported: number } {
+  return {
+    pinged: services.filter(({ name }) => name === service).length,
+    reported: vitals.filter((one) => one.service === service).length,
+  };
+}
+
+/** Reports the services that have some processes, but too few. */
+export function judgeMinimums(processes: Processes, minimums: Readonly<Record<string, number>>): Finding[] {
+  return Object.entries(minimums).flatMap(([service, minimum]): Finding[] => {
+    const { pinged, reported } = count(processes, service);
+    const running = Math.max(pinged, reported);
+    if (pinged === 0 || running >= minimum) return [];
+    const title = `${service} has ${running} of its ${minimum} processes`;
+    const detail = `Run "kubectl describe pods -l app.kubernetes.io/name=${service}" to see why. To run fewer, lower "instances" in colonnade.yaml.`;
+    return [{ check: 'instances', about: service, problem: { urgency: 'soon', title, detail } }];
+  });
+}
+
+/** Reports the processes that answer a ping but send no vitals. */
+export function judgeUnreported(processes: Processes): Finding[] {
+  return [...new Set(processes.services.map(({ name }) => name))].flatMap((service) => {
+    const { pinged, reported } = count(processes, service);
+    if (reported >= pinged) return [];
+    const detail = `${quantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
+    return unknownState(`the report of ${service}`, detail, ['vitals']);
+  });
+}
+
+/** Returns one finding for each service with processes that say that they cannot work. */
+export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' | 'unready'>[]): Finding[] {
+  const lasting = ({ unready = [] }: Pick<Vitals, 'unready'>) =>
+    unready.filter(
+      ({ check, for_ms }) => for_ms >= HEALTH_CHECKS.ready.limits.forMs && !REPORTED_ELSEWHERE.has(check),
+    );
+  return Array.from(Map.groupBy(vitals, ({ service }) => service)).flatMap(([service, all]): Finding[] => {
+    const unready = all.filter((one) => lasting(one).length > 0);
+    if (unready.length === 0) return [];
+    const hosts = [...new Set(unready.map(({ host }) => host))].sort().join(', ');
+    const causes = new Set(unready.flatMap(lasting).map(({ check, reason }) => `${check}: ${reason}`));
+    const problem = {
+      urgency: unready.length === all.length ? 'now' : 'soon',
+      title: `${service} on ${hosts} is running but not ready`,
+      detail: `Check its log. Cause: ${[...causes].join('; ')}`,
+    } as const;
+    return [{ check: 'ready', about: service, problem }];
+  });
+}
+
+/**
+ * Reports each host whose clock disagrees with the median. Of two hosts, the one that examines counts as right.
+ * @param windowMs the span within which all the clocks were read, which does not count as a difference
+ */
+export function judgeClocks(
+  vitals: readonly Pick<Vitals, 'host' | 'clock_ms'>[],
+  windowMs: number,
+): Finding[] {
+  const clocks = new Map(
+    vitals.flatMap(({ host, clock_ms }) => (clock_ms === undefined ? [] : [[host, clock_ms]])),
+  );
+  const sorted = [...clocks.values(), ...(clocks.size % 2 === 0 ? [Date.now()] : [])].sort((a, b) => a - b);
+  const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
+  const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
+  return Array.from(clocks).flatMap(([host, clockMs]): Finding[] => {
+    const offMs = Math.abs(clockMs - median);
+    if (offMs - windowMs <= skewMs) return [];
+    const problem = {
+      urgency: offMs - windowMs > urgentMs ? 'now' : 'soon',
+      title: `The clock of ${host} is ${Math.round(offMs / 1000)} s ${clockMs > median ? 'ahead of' : 'behind'} the other hosts`,
+      detail:
+        "Salt's requests, grants and tokens carry times, so a wrong clock makes them fail. Synchronize every host's clock with NTP.",
+    } as const;
+    return [{ check: 'clock', about: host, problem }];
+  });
+}

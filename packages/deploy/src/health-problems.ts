@@ -1,0 +1,17 @@
+import { describeProblem, type HealthReport } from '@colonnade/contracts';
+import type { Installation } from './installation.ts';
+import type { Finding } from './look.ts';
+import { callApi } from './servers/http.ts';
+import { messageOf } from './text.ts';
+
+/**
+ * Repeats the problems of `colonnade health` as warnings, so that they do not change doctor's exit code.
+ * @param reader the installation with a token for the API
+ */
+export async function listHealthProblems(api: string, reader: Promise<Installation>): Promise<Finding[]> {
+  const details = await reader
+    .then((doctor) => callApi<HealthReport>(doctor, `${api}/health`))
+    .then(({ problems }) => problems.map((one) => `${one.urgency}: ${describeProblem(one)}`))
+    .catch((thrown: unknown) => [`unknown, because pillar-api gave no report: ${messageOf(thrown)}`]);
+  return details.map((detail) => ({ check: 'health', ok: true, warning: true, detail }));
+}

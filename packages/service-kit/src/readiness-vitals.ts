@@ -1,0 +1,40 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { OwnVitals } from '@colonnade/contracts';
+import type { Health } from './health.ts';
+import { shareRun } from './scheduling.ts';
+
+const CHECK_AGAIN_MS = 2000;
+
+/**
+ * Adds the failing readiness checks to a process's vitals. The checks can take longer than a caller waits, so each read
+ * only starts them, and they repeat until they pass. A process that is shutting down reports none.
+ */
+export function withReadiness<Args extends unknown[]>(
+  health: Pick<Health, 'ready'>,
+  read: (...args: Args) => Promise<OwnVitals>,
+): (...args: Args) => Promise<OwnVitals> {
+  let failing: { check: string; reason: string; sinceMs: number }[] = [];
+  const follow = shareRun(async () => {
+    for (;;) {
+      const { ok, checks } = await health.ready();
+      const failed =
+        ok || checks.some(({ name }) => name === 'draining') ? [] : checks.filter((one) => !one.ok);
+      failing = failed.map(({ name: check, reason = '' }) => ({
+        check,
+        reason,
+        sinceMs: failing.find((one) => one.check === check)?.sinceMs ?? performance.now(),
+      }));
+      if (failing.length === 0) return;
+      await sleep(CHECK_AGAIN_MS, undefined, { ref: false });
+    }
+  });
+  return async (...args) => {
+    void follow();
+    const own = await read(...args);
+    const unready = failing.map(({ sinceMs, ...one }) => ({
+      ...one,
+      for_ms: Math.round(performance.now() - sinceMs),
+    }));
+    return { ...own, unready };
+  };
+}

@@ -1,0 +1,90 @@
+// Finds out which Redis servers and Sentinels work, so that `colonnade health` notices when a failover no longer could.
+import type { Member } from '@colonnade/contracts';
+import type { Redis } from 'ioredis';
+import { createRedis, createSentinel, type RedisAddress } from './redis.ts';
+
+type Sentinels = NonNullable<RedisAddress['sentinels']>;
+type Server = Readonly<Record<string, string | undefined>>;
+
+/** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
+type View = { primary: Server; replicas: Server[] | undefined };
+
+export type MemberWatch = { look(): Promise<void>; list(): Member[] };
+
+export function createMemberWatch(address: RedisAddress): MemberWatch {
+  let members: Member[] = [];
+  return {
+    async look() {
+      if (address.sentinels !== undefined) members = await findMembers(address, address.sentinels);
+    },
+    list: () => members,
+  };
+}
+
+async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): Promise<Member[]> {
+  const asked = await Promise.allSettled(
+    hosts.map((one) => withConnection(createSentinel(address, one), (sentinel) => readView(sentinel, name))),
+  );
+  const sentinels = hosts.map(({ host, port }, index): Member => {
+    const result = asked[index];
+    const fault = result?.status === 'rejected' ? describeFailure(result.reason) : null;
+    return { kind: 'Sentinel', address: `${host}:${port}`, fault };
+  });
+  const views = asked.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const seen = views.flatMap(({ primary, replicas = [] }) => [primary, ...replicas].map(judgeServer));
+  // A server works if any Sentinel sees it working, because a Sentinel can be cut off or list an address twice.
+  const servers = new Map(seen.filter(({ fault }) => fault !== null).map((one) => [one.address, one]));
+  for (const one of seen) if (one.fault === null) servers.set(one.address, one);
+  const isListed = views.length === 0 || views.some(({ replicas }) => replicas !== undefined);
+  return [...sentinels, ...servers.values(), ...(isListed ? [] : await countReplicas(address, views))];
+}
+
+async function readView(sentinel: Redis, name: string): Promise<View> {
+  const primary = toServer((await sentinel.call('SENTINEL', 'MASTER', name)) as string[]);
+  const replicas = await sentinel.call('SENTINEL', 'REPLICAS', name).catch((thrown: Error) => {
+    if (!thrown.message.startsWith('NOPERM')) throw thrown;
+  });
+  return { primary, replicas: (replicas as string[][] | undefined)?.map(toServer) };
+}
+
+function toServer(flat: readonly string[]): Server {
+  return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[key, flat[index + 1]]] : [])));
+}
+
+function judgeServer({ ip, port, flags = '', 'master-link-status': link = 'ok' }: Server): Member {
+  const member = { kind: 'Redis', address: `${ip}:${port}` };
+  if (/s_down|disconnected/u.test(flags)) return { ...member, fault: 'does not answer' };
+  return { ...member, fault: link === 'ok' ? null : 'is not in sync with the primary' };
+}
+
+/** Compares the primary's replicas with the number that the Sentinels know. The missing ones cannot be named. */
+async function countReplicas(address: RedisAddress, views: readonly View[]): Promise<Member[]> {
+  const known = Math.min(...views.map(({ primary }) => Number(primary['num-slaves'])));
+  const info = await withConnection(createRedis(address, 'commands', 'health'), (redis) =>
+    redis.info('replication'),
+  ).catch(() => '');
+  const online = Array.from(info.matchAll(/ip=([^,]+),port=(\d+),state=online/gu), ([, ip, port]) =>
+    judgeServer({ ip, port }),
+  );
+  const fault =
+    'is not in sync with the primary (to see its address, allow +sentinel|replicas on the Sentinels)';
+  const missing = Array.from(
+    { length: known - online.length },
+    (_, index) => `replica ${online.length + index + 1}`,
+  );
+  return [...online, ...missing.map((name) => ({ kind: 'Redis', address: name, fault }))];
+}
+
+async function withConnection<T>(redis: Redis, ask: (redis: Redis) => Promise<T>): Promise<T> {
+  try {
+    // `connect` only reports that the connection closed. The error event has the reason.
+    await new Promise((resolve, reject) => redis.on('error', reject).connect().then(resolve, reject));
+    return await ask(redis);
+  } finally {
+    redis.disconnect();
+  }
+}
+
+function describeFailure({ name, message }: Error): string {
+  return name === 'ReplyError' ? `refuses to answer (${message.slice(0, 200)})` : 'does not answer';
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createLogger, createMetrics } from '@colonnade/service-kit';
+import type { Source } from '../source.ts';
+import { nextConditions } from '../status.ts';
+import { createTelemetry } from '../telemetry.ts';
+import { judge } from '../verdicts.ts';
+import { stagesOf } from './expiry.ts';
+
+const DAY_MS = 86_400_000;
+const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toUTCString();
+
+/** Runs a pass over certificates, given as their lifetime and the time left in days, and returns what it would alert. */
+async function alertOf(...certificates: [lifetime: number, left: number][]): Promise<string> {
+  const stages = stagesOf(
+    certificates.map(([life, left]) => ({ validFrom: inDays(left - life), validTo: inDays(left) })),
+  );
+  const notAfterMs = Date.now() + DAY_MS * Math.min(...certificates.map(([, left]) => left));
+  const source = { facts: { notAfterMs, stages, leafFingerprint: 'a', warnings: [] } } as unknown as Source;
+  const { fields, verdicts } = judge({}, { source: { ok: true, source } });
+  const metrics = createMetrics('tls-rotator');
+  const status = { ...fields, conditions: nextConditions([], verdicts, 1, inDays(0)) };
+  createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).statusIs({
+    name: 'a',
+    status,
+    stages,
+  });
+  const text = await metrics.render();
+  const isPast = (stage: string) =>
+    Number(new RegExp(`^colonnade_tls_certificate_${stage}_seconds\\S+ (\\S+)`, 'mu').exec(text)?.[1]) <=
+    Date.now() / 1000;
+  assert.equal(verdicts.Degraded.reason, isPast('warning') ? 'ExpiresSoon' : 'AsExpected');
+  if (isPast('urgent')) return 'critical';
+  return isPast('warning') ? 'warning' : 'none';
+}
+
+test('a certificate that renews with a third of its life left never alerts', async () => {
+  for (const days of [1, 6, 45, 64, 90, 397])
+    assert.equal(await alertOf([days, days / 3 - 0.01]), 'none', `${days}`);
+});
+
+test('an overdue renewal is a warning, and then critical', async () => {
+  for (const [life, warns, pages] of [
+    [6, 1, 0.5],
+    [45, 11, 4],
+    [397, 20, 6],
+  ] as const)
+    assert.deepEqual([await alertOf([life, warns]), await alertOf([life, pages])], ['warning', 'critical']);
+});
+
+test('a fresh short-lived leaf does not hide a CA that is about to expire', async () => {
+  assert.equal(await alertOf([6, 5], [3650, 6]), 'critical');
+});

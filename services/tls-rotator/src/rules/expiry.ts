@@ -1,0 +1,17 @@
+import { type ExpiryStages, HEALTH_CHECKS, nearsEndAt } from '@colonnade/contracts';
+
+const { leftMs, leftShare, urgentMs, urgentShare } = HEALTH_CHECKS.ingress_certificate.limits;
+
+/** Returns the earliest stages among the certificates, each measured against its own lifetime. */
+export function stagesOf(certificates: readonly { validFrom: string; validTo: string }[]): ExpiryStages {
+  const earliest = (limits: Parameters<typeof nearsEndAt>[2]) =>
+    Math.min(
+      ...certificates.map(({ validFrom, validTo }) =>
+        nearsEndAt(Date.parse(validTo), Date.parse(validTo) - Date.parse(validFrom), limits),
+      ),
+    );
+  return {
+    warnAtMs: earliest({ leftMs, leftShare }),
+    urgentAtMs: earliest({ leftMs: urgentMs, leftShare: urgentShare }),
+  };
+}
