@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { soakTest } from '../support/soak-test.ts';
 import { stackForTests } from '../support/stack.ts';
 import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
@@ -69,4 +70,24 @@ test('a refused event counts as dropped only if its sender was not told', async 
   await publishPlainly(host, [...bad, ...orders(1)]);
   await host.receive(1);
   await eventually('four drops', async () => (await countDropped('sloppy')) === 4);
+});
+
+soakTest('a burst that arrives just before pillar-api stops is still stored', async () => {
+  const host = await echo('last');
+  await publishPlainly(host, orders(200));
+  await stack.api.kill('SIGTERM');
+  await stack.api.restart();
+  assert.equal((await host.receive(200)).length, 200);
+});
+
+test('a larger burst arrives whole if the rate allows it', async () => {
+  await using fast = await stackForTests({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '2000' } });
+  const outside = outsideOf(fast.stack);
+  const host = await outside.register('bulk', {
+    types: [{ type: 'order' }],
+    subscription: { events: ['bulk:*'] },
+  });
+  await publishPlainly(host, orders(2000));
+  const countWaiting = async () => (await outside.admin('GET /services/bulk/subscription')).waiting;
+  await eventually('every event', async () => (await countWaiting()) === 2000);
 });
