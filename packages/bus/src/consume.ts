@@ -94,8 +94,10 @@ export async function consume(
     confirmed = acknowledge(reader, consumer, options.confirm, done).catch((thrown: unknown) => thrown);
     const fault = error ?? unconfirmed;
     if (fault !== undefined) await alert(fault);
-    else if (done.length > 0) flow?.recovered();
-    if (fault === undefined && batch.length > 0) failures = 0;
+    else if (batch.length > 0) {
+      failures = 0;
+      if (done.length > 0) flow?.recovered();
+    }
   }
   await confirmed;
   await next;

@@ -12,7 +12,7 @@ import {
 import type { ConsumerLag, StreamFill } from '../inspect.ts';
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
-export type SeenFlow = FlowState & { service?: string; host?: string };
+type SeenFlow = FlowState & { service?: string; host?: string };
 
 /** Dates a reader's oldest unhandled message. */
 export type Backlog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };

@@ -16,7 +16,7 @@ export type IntakeSteps = {
 };
 
 /** Disposing of the intake stores the events that are waiting, and reports any that it has no time for. */
-export type Intake = AsyncDisposable & { take(publication: Publication): void };
+type Intake = AsyncDisposable & { take(publication: Publication): void };
 
 type Entry = { publication: Publication; bytes: number; cameMs: number };
 /** One service's queue. `count` and `bytes` include the events that are being stored. */
