@@ -1,5 +1,6 @@
 import { type ApiAnswer, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, Inspector, ServiceInstance, StreamFill } from '@colonnade/bus';
+import { dateBacklogs, judgeFlows } from '@colonnade/bus/judge-flows';
 import { judgeProcesses } from '@colonnade/bus/judge-processes';
 import { judgeCopies, judgeProvisioned, judgeStoring } from '@colonnade/bus/judge-streams';
 import {
@@ -104,6 +105,7 @@ async function findProblems(
     ...judgeProcesses(survey, needed),
     ...(storageFault === undefined ? judgeProvisioned(streams, consumers) : []),
     ...judgeStoring(streams, vitals),
+    ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeCopies('NATS server', streams),
     unknownState("pillar-api's report", advice, lacks),
   ]);
