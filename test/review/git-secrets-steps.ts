@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Cli } from '../../packages/cli/test/support.ts';
-import { soakTest } from '../support/soak-test.ts';
 
 /** The tools of the files suite, whose repository `main` owns the whole estate. */
 export type Repository = {
@@ -141,74 +140,69 @@ export function testGitSecrets(repository: Repository): void {
     await run('apply estate');
   });
 
-  soakTest(
-    'a supplier cannot approve their secret, and a revert says how to get the old one back',
-    async () => {
-      const was = await received();
-      await run('token create second --role editor --save second');
-      const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
-      const key = await propose('pillar replace vendor --collection billing', `${KEY}-bad`);
-      await run('protection set keys --collection billing --approver dev --approver second');
-      async function review(): Promise<string> {
-        const id = proposalIn(await run('apply estate', 9));
-        return await run(`proposal approve ${id} --apply --yes`, 0, asSecond);
-      }
-      edit(BILLING, /vendor: !secret */u, key.line);
-      commit('Replace the vendor key');
+  test('a supplier cannot approve their secret, and a revert says how to get the old one back', async () => {
+    const was = await received();
+    await run('token create second --role editor --save second');
+    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
+    const key = await propose('pillar replace vendor --collection billing', `${KEY}-bad`);
+    await run('protection set keys --collection billing --approver dev --approver second');
+    async function review(): Promise<string> {
       const id = proposalIn(await run('apply estate', 9));
-      assert.match(
-        await run(`proposal get ${id}`),
-        /the secret that dev proposed.*dev supplied a secret.*\(from second\)/su,
-      );
-      assert.match(
-        await run(`proposal approve ${id} --yes`, 4, asEditor()),
-        /^colonnade: you supplied one of its secrets/u,
-      );
-      await review();
-      assert.equal((await received()).vendor, `${KEY}-bad`);
-      assert.match(
-        await run('history vendor --collection billing'),
-        /a secret from dev .*approved by second/u,
-      );
-      assert.doesNotMatch(await run('plan estate'), /keeps the newer secret/u);
+      return await run(`proposal approve ${id} --apply --yes`, 0, asSecond);
+    }
+    edit(BILLING, /vendor: !secret */u, key.line);
+    commit('Replace the vendor key');
+    const id = proposalIn(await run('apply estate', 9));
+    assert.match(
+      await run(`proposal get ${id}`),
+      /the secret that dev proposed.*dev supplied a secret.*\(from second\)/su,
+    );
+    assert.match(
+      await run(`proposal approve ${id} --yes`, 4, asEditor()),
+      /^colonnade: you supplied one of its secrets/u,
+    );
+    await review();
+    assert.equal((await received()).vendor, `${KEY}-bad`);
+    assert.match(await run('history vendor --collection billing'), /a secret from dev .*approved by second/u);
+    assert.doesNotMatch(await run('plan estate'), /keeps the newer secret/u);
 
-      revert();
-      const plan = await run('plan estate');
-      const earlier =
-        /vendor in collection billing keeps the newer secret from dev, .*?"(!sealed \w+)"/u.exec(plan)?.[1];
-      edit(BILLING, /vendor: !secret */u, `vendor: ${earlier ?? assert.fail(plan)}`);
-      edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
-      configure('drop_generated: ["shop:login"]');
-      commit('Bring back the key, and drop the login');
-      const restoring = proposalIn(await run('apply estate', 9));
-      assert.match(await run(`proposal approve ${restoring} --yes`, 4, asEditor()), /you supplied/u);
-      const removal = await review();
-      assert.match(await run(`proposal get ${restoring}`), /vendor .* is restored .* supplied by dev/u);
-      assert.match(await run('history vendor --collection billing'), /with a restored secret from dev/u);
-      assert.match(removal, /Secrets that are removed\n +- shop:login .*Warning: this plan removes/su);
-      assert.doesNotMatch(removal, /shop in collection billing: colonnade pillar reveal/u);
-      assert.equal((await received()).vendor, was.vendor);
+    revert();
+    const plan = await run('plan estate');
+    const earlier = /vendor in collection billing keeps the newer secret from dev, .*?"(!sealed \w+)"/u.exec(
+      plan,
+    )?.[1];
+    edit(BILLING, /vendor: !secret */u, `vendor: ${earlier ?? assert.fail(plan)}`);
+    edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
+    configure('drop_generated: ["shop:login"]');
+    commit('Bring back the key, and drop the login');
+    const restoring = proposalIn(await run('apply estate', 9));
+    assert.match(await run(`proposal approve ${restoring} --yes`, 4, asEditor()), /you supplied/u);
+    const removal = await review();
+    assert.match(await run(`proposal get ${restoring}`), /vendor .* is restored .* supplied by dev/u);
+    assert.match(await run('history vendor --collection billing'), /with a restored secret from dev/u);
+    assert.match(removal, /Secrets that are removed\n +- shop:login .*Warning: this plan removes/su);
+    assert.doesNotMatch(removal, /shop in collection billing: colonnade pillar reveal/u);
+    assert.equal((await received()).vendor, was.vendor);
 
-      revert();
-      const restored = await review();
-      assert.match(restored, /shop:login in collection billing is restored from the history/u);
-      assert.doesNotMatch(restored, /new generated values/u);
-      assert.deepEqual(await received(), was);
-      await run("protection delete keys --yes --emergency --reason 'The test is over'");
-      const current = /confirm the newer one, write "(!sealed \w+)"/u.exec(await run('plan estate'))?.[1];
-      edit(BILLING, /vendor: !secret */u, `vendor: ${current}`);
-      assert.doesNotMatch(await run('plan estate'), /keeps the newer secret/u);
-      undo();
-    },
-  );
+    revert();
+    const restored = await review();
+    assert.match(restored, /shop:login in collection billing is restored from the history/u);
+    assert.doesNotMatch(restored, /new generated values/u);
+    assert.deepEqual(await received(), was);
+    await run("protection delete keys --yes --emergency --reason 'The test is over'");
+    const current = /confirm the newer one, write "(!sealed \w+)"/u.exec(await run('plan estate'))?.[1];
+    edit(BILLING, /vendor: !secret */u, `vendor: ${current}`);
+    assert.doesNotMatch(await run('plan estate'), /keeps the newer secret/u);
+    undo();
+  });
 
-  soakTest('exposure traces a secret that CI stored to the person who proposed it', async () => {
+  test('exposure traces a secret that CI stored to the person who proposed it', async () => {
     const listed = await run('exposure --user dev');
     assert.match(listed, /shop.*api_key/u);
     assert.match(listed, /vendor/u);
   });
 
-  soakTest('a proposed secret fits only its own field, and replacing it by hand is drift', async () => {
+  test('a proposed secret fits only its own field, and replacing it by hand is drift', async () => {
     const { line } = await propose('pillar replace shop --collection billing --field api_key', `${KEY}-3`);
     edit(BILLING, 'port: 1', line.replace('api_key', 'port'));
     assert.match(await run('plan estate', 2), /has this secret at another path/u);
@@ -230,7 +224,7 @@ export function testGitSecrets(repository: Repository): void {
     undo();
   });
 
-  soakTest('files do not bring back secrets that were deleted by hand', async () => {
+  test('files do not bring back secrets that were deleted by hand', async () => {
     const stdin = '{word: !secret leaked, made: !generate password}';
     await run('pillar create leak --collection billing --as yaml', 0, { stdin });
     const { leak } = await received();
@@ -249,7 +243,7 @@ export function testGitSecrets(repository: Repository): void {
     assert.notEqual((await received()).leak?.made, leak?.made);
   });
 
-  soakTest('files cannot take the secret of a closed proposal', async () => {
+  test('files cannot take the secret of a closed proposal', async () => {
     const closed = await propose('pillar create late --collection billing --secret', KEY);
     await run(`proposal close ${closed.id}`, 0, asEditor());
     edit(BILLING, /$/u, `  ${closed.line}\n`);
@@ -257,7 +251,7 @@ export function testGitSecrets(repository: Repository): void {
     undo();
   });
 
-  soakTest('a revert restores removed fields, unless they are listed as dropped or were purged', async () => {
+  test('a revert restores removed fields, unless they are listed as dropped or were purged', async () => {
     const was = await received();
     edit(BILLING, /api_key: !secret */u, 'other: 1');
     edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
@@ -283,7 +277,7 @@ export function testGitSecrets(repository: Repository): void {
     git('commit', '--quiet', '--all', '--allow-empty', '--message', 'Pull');
   });
 
-  soakTest('a person moves fields and pillars at once, and a protection still holds the move', async () => {
+  test('a person moves fields and pillars at once, and a protection still holds the move', async () => {
     const was = await received();
     const { api_key, login, ...others } = was.shop ?? {};
     edit(BILLING, / +api_key: !secret *\n/u, '');
@@ -323,7 +317,7 @@ export function testGitSecrets(repository: Repository): void {
     await run("protection delete billing --yes --emergency --reason 'The test is over'");
   });
 
-  soakTest('a protected collection is renamed by widening its protection for a while', async () => {
+  test('a protected collection is renamed by widening its protection for a while', async () => {
     const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
     const approve = (said: string) =>
       run(`proposal approve ${proposalIn(said)} --apply --yes --reason Fine`, 0, asSecond);
@@ -346,7 +340,7 @@ export function testGitSecrets(repository: Repository): void {
     await run("protection delete live --yes --emergency --reason 'The test is over'");
   });
 
-  soakTest("a repository cannot restore the secrets of another tree's deleted collection", async () => {
+  test("a repository cannot restore the secrets of another tree's deleted collection", async () => {
     await run('collection create theirs');
     await run('pillar create word --collection theirs --secret', 0, { stdin: KEY });
     await run('pillar delete word --collection theirs --yes');
