@@ -8,6 +8,7 @@ import type { ServiceProcess } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { createRedis } from '../../services/pillar-merger/src/bridge/redis.ts';
 import { watchHealth } from '../support/health.ts';
+import { soakTest } from '../support/soak-test.ts';
 import type { TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type Answer, type Channel, connectAdmin, overhear, type PillarQuery } from './channel.ts';
@@ -243,7 +244,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       }
     });
 
-    test('a slow merger renews its claim, and the master learns why the merge failed', async () => {
+    soakTest('a slow merger renews its claim, and the master learns why the merge failed', async () => {
       await repeat('a renewal and the reason', async () => {
         // A merger that has not yet read the token verification keys fails before it renews anything.
         assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
@@ -259,31 +260,34 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       });
     });
 
-    test('if the merger that claimed a request is killed, the other one sends the only reply', async () => {
-      const both = mergers;
-      await repeat('a reply of the other merger', async () => {
-        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
-        await using undo = new AsyncDisposableStack();
-        // Pause crypto-kms so that the merger cannot finish before it is killed.
-        const paused = undo.use(await pause(world.stack.kms));
-        const { answer, wasSeen } = await askAndWatch(async ({ holder }) => {
-          const victim = both.find(({ pid }) => holder.split('-').at(-2) === String(pid));
-          if (victim === undefined) return false;
-          await victim.kill('SIGKILL');
-          mergers = both.filter((one) => one !== victim);
-          undo.defer(async () => {
-            mergers = both;
-            await victim.restart();
+    soakTest(
+      'if the merger that claimed a request is killed, the other one sends the only reply',
+      async () => {
+        const both = mergers;
+        await repeat('a reply of the other merger', async () => {
+          assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+          await using undo = new AsyncDisposableStack();
+          // Pause crypto-kms so that the merger cannot finish before it is killed.
+          const paused = undo.use(await pause(world.stack.kms));
+          const { answer, wasSeen } = await askAndWatch(async ({ holder }) => {
+            const victim = both.find(({ pid }) => holder.split('-').at(-2) === String(pid));
+            if (victim === undefined) return false;
+            await victim.kill('SIGKILL');
+            mergers = both.filter((one) => one !== victim);
+            undo.defer(async () => {
+              mergers = both;
+              await victim.restart();
+            });
+            await paused[Symbol.asyncDispose]();
+            return true;
           });
-          await paused[Symbol.asyncDispose]();
+          if (!isInTime(answer)) return false;
+          assert.deepEqual([answer, wasSeen], [OF_WEB_1, true]);
+          assert.deepEqual(await ask(...REQUESTS), ANSWERS);
           return true;
         });
-        if (!isInTime(answer)) return false;
-        assert.deepEqual([answer, wasSeen], [OF_WEB_1, true]);
-        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
-        return true;
-      });
-    });
+      },
+    );
 
     test("a certificate for another name is refused, even from Salt.Box's CA", async () => {
       const { SALT_BOX_REDIS_URL: url, SALT_BOX_REDIS_CA_FILE: caFile } = channel.env;
@@ -296,48 +300,54 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       }
     });
 
-    test('health reports another subscriber, and mergers that may not count subscribers still answer', async () => {
-      const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
-      const isQuiet = async () => !/still be answering|cannot answer Salt/u.test(await health.lines());
-      const untilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
-      await untilSubscribed();
-      {
-        using owned = new DisposableStack();
-        const saltBox = owned.adopt(connectAdmin(channel.redis), (client) => client.disconnect());
-        await saltBox.subscribe('master_get_pillar_data');
-        await health.untilNamed('salt_box', /still be answering.*3 subscribers but only 2 mergers/u);
-      }
-      await untilQuiet();
-      await channel.admin.call('ACL', 'SETUSER', 'colonnade', '-pubsub|numsub');
-      for (const { logFile } of mergers)
-        await waitFor('the warning', async () =>
-          /NOPERM.*needs \+pubsub|needs \+pubsub.*NOPERM/u.test(await readFile(logFile, 'utf8')),
-        );
-      assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
-      await untilQuiet();
-    });
-
-    test('/readyz and health report a Redis that is down or refuses access; mergers stay ready and resubscribe', async () => {
-      const untilFault = (reason: RegExp) =>
-        waitFor(String(reason), async () => {
-          const checks = await Promise.all(mergers.map(checkOf));
-          return checks.every(
-            (check) => check.status === 200 && !check.ok && reason.test(check.reason ?? ''),
+    soakTest(
+      'health reports another subscriber, and mergers that may not count subscribers still answer',
+      async () => {
+        const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
+        const isQuiet = async () => !/still be answering|cannot answer Salt/u.test(await health.lines());
+        const untilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
+        await untilSubscribed();
+        {
+          using owned = new DisposableStack();
+          const saltBox = owned.adopt(connectAdmin(channel.redis), (client) => client.disconnect());
+          await saltBox.subscribe('master_get_pillar_data');
+          await health.untilNamed('salt_box', /still be answering.*3 subscribers but only 2 mergers/u);
+        }
+        await untilQuiet();
+        await channel.admin.call('ACL', 'SETUSER', 'colonnade', '-pubsub|numsub');
+        for (const { logFile } of mergers)
+          await waitFor('the warning', async () =>
+            /NOPERM.*needs \+pubsub|needs \+pubsub.*NOPERM/u.test(await readFile(logFile, 'utf8')),
           );
-        });
-      await untilSubscribed();
-      await channel.admin.call('ACL', 'SETUSER', 'colonnade', 'clearselectors');
-      await channel.admin.call('CLIENT', 'KILL', 'USER', 'colonnade');
-      await untilFault(/NOPERM/u);
-      const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
-      await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
-      await channel.redis.kill('SIGKILL');
-      await untilFault(/ECONNREFUSED/u);
-      // Restarting makes Redis reload the user's permissions from its file.
-      await channel.redis.restart();
-      await untilSubscribed();
-      await channel.reconnectMaster();
-      assert.deepEqual(await ask(...REQUESTS), ANSWERS);
-    });
+        assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
+        await untilQuiet();
+      },
+    );
+
+    soakTest(
+      '/readyz and health report a Redis that is down or refuses access; mergers stay ready and resubscribe',
+      async () => {
+        const untilFault = (reason: RegExp) =>
+          waitFor(String(reason), async () => {
+            const checks = await Promise.all(mergers.map(checkOf));
+            return checks.every(
+              (check) => check.status === 200 && !check.ok && reason.test(check.reason ?? ''),
+            );
+          });
+        await untilSubscribed();
+        await channel.admin.call('ACL', 'SETUSER', 'colonnade', 'clearselectors');
+        await channel.admin.call('CLIENT', 'KILL', 'USER', 'colonnade');
+        await untilFault(/NOPERM/u);
+        const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
+        await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
+        await channel.redis.kill('SIGKILL');
+        await untilFault(/ECONNREFUSED/u);
+        // Restarting makes Redis reload the user's permissions from its file.
+        await channel.redis.restart();
+        await untilSubscribed();
+        await channel.reconnectMaster();
+        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+      },
+    );
   });
 }
