@@ -94,7 +94,7 @@ describe('failures on nodes', {
     assert.deepEqual(await Promise.all([pids(one), pids(two)]), before);
   });
 
-  test('reports a rejected key, and accepts every key format and a sudo user', async () => {
+  soakTest('reports a rejected key, and accepts every key format and a sudo user', async () => {
     const set = (text: string) =>
       plane.cluster.setSecret('colonnade', { 'ssh-privatekey': text }, 'tls-rotator-ssh');
     const other = path.join(plane.plane.dir, 'other');
@@ -127,7 +127,7 @@ describe('failures on nodes', {
     }
   });
 
-  test('starts no node while another API server is down, and rotates all once it is back', async () => {
+  soakTest('starts no node while another API server is down, and rotates all once it is back', async () => {
     const before = await pids(one);
     await two.exec('mv', MANIFEST, '/etc/kubernetes/aside');
     await waitFor('it to be down', async () => !(await plane.isReady(two)), LIMIT);
@@ -147,7 +147,7 @@ describe('failures on nodes', {
     for (const node of [one, two]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
   });
 
-  test('stops the rollout at a read-only folder, and resumes on retry', async () => {
+  soakTest('stops the rollout at a read-only folder, and resumes on retry', async () => {
     const before = await Promise.all([pids(one), pids(two)]);
     await one.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
@@ -219,7 +219,7 @@ describe('failures on nodes', {
     },
   );
 
-  test('waits for a node that is down from the start, and rotates all once it is up', async () => {
+  soakTest('waits for a node that is down from the start, and rotates all once it is up', async () => {
     await rotator[Symbol.asyncDispose]();
     const before = await pids(one);
     const ca = await plane.caOn(one);
