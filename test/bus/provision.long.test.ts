@@ -11,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import { apiRole, mergerRole } from '@colonnade/estate-store';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { programOf } from '../support/bundles.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 const SCRIPT = path.join(import.meta.dirname, '../../scripts/provision.ts');
@@ -35,7 +36,7 @@ describe('provision.ts streams', () => {
   const provision = (options: readonly string[], settings: Record<string, string> = {}) => {
     const { promise, resolve } = Promise.withResolvers<Outcome>();
     const env = { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('provisioner'), ...settings };
-    execFile(process.execPath, [SCRIPT, 'streams', ...options], { env }, (error, stdout, stderr) =>
+    execFile(process.execPath, [programOf('provision'), 'streams', ...options], { env }, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, stdout, stderr }),
     );
     return promise;

@@ -1,18 +1,17 @@
 import { execFile } from 'node:child_process';
-import path from 'node:path';
 import { promisify } from 'node:util';
 import { createApiClient } from '@colonnade/embedded';
+import { programOf } from './bundles.ts';
 import type { TestStack } from './stack.ts';
 
 /** Provisions the stream for shared files, as an operator would. */
 export async function provisionSharedFiles({ stack }: TestStack, mib: number): Promise<void> {
-  const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'provision.ts');
   const env = {
     NATS_URL: stack.nats.url,
     NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles.provisioner,
     SHARED_FILES_MAX_MIB: String(mib),
   };
-  await promisify(execFile)(process.execPath, [script, 'streams'], { env });
+  await promisify(execFile)(process.execPath, [programOf('provision'), 'streams'], { env });
 }
 
 /** Enrolls a master and returns the token of its new identity. */
