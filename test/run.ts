@@ -3,6 +3,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { toolsCache } from '@colonnade/embedded/servers';
 import { ensureBundle } from '../scripts/bootstrap/bundle.mjs';
+import { bundleLibraries } from './runner/bundle-libraries.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
 import { runSuite } from './runner/run-suite.ts';
@@ -21,7 +22,7 @@ process.env.GOGC ??= '300';
 await runSuite(root, {
   async prepare(files, report) {
     // The tests start the programs as they are shipped, which is also several times faster.
-    await Promise.all([prepareServers(report), ensureBundle()]);
+    await Promise.all([prepareServers(report), ensureBundle(), bundleLibraries(root)]);
     process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
     return prepareSlow(root, files, report);
   },

@@ -11,7 +11,7 @@ import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
 import { billOf } from './bill.ts';
 import { DIRECT_IMPORTS } from './direct-imports.ts';
 import { licencesOf } from './licences.ts';
-import { BUNDLE_OPTIONS, ENGLISH_ONLY, RELOCATE_PATHS } from './options.ts';
+import { BUNDLE_OPTIONS, ENGLISH_ONLY, RELOCATE_PATHS, wrapForWarmStart } from './options.ts';
 import { distinct, packagesIn } from './packages.ts';
 import { WORKERS } from './workers.ts';
 
@@ -37,13 +37,6 @@ const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND];
 
 type File = readonly [name: string, content: string | Uint8Array];
 
-/**
- * Escapes non-ASCII characters, because a single one would double the source's memory use. esbuild already escapes them
- * everywhere except in regular expressions.
- */
-const toAscii = (text: string) =>
-  text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
-
 /** @returns each entry point's code, and a launcher with a stable file name */
 async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
   const { outputFiles = [], metafile } = await build({
@@ -62,7 +55,7 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
     metafile: true,
   });
   const files = outputFiles.flatMap(({ path: file, text }): File[] => {
-    const contents = `(function (exports, require, module, __filename, __dirname) {${toAscii(text)}\n})`;
+    const contents = wrapForWarmStart(text);
     const name = path.basename(file, '.js');
     const code = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
     const starter = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;

@@ -63,3 +63,14 @@ function relocate(text: string, source: string): string {
     .replaceAll('import.meta.url', `require('node:url').pathToFileURL(${fromLib(`../${source}`)})`)
     .replaceAll('import.meta.dirname', fromLib(`../${path.dirname(source)}`));
 }
+
+/** Turns a CommonJS bundle into the function expression that `warm-start.cjs` runs. */
+export const wrapForWarmStart = (code: string): string =>
+  `(function (exports, require, module, __filename, __dirname) {${toAscii(code)}\n})`;
+
+/**
+ * Escapes non-ASCII characters, because a single one would double the source's memory use. esbuild already escapes them
+ * everywhere except in regular expressions.
+ */
+const toAscii = (text: string) =>
+  text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -36,8 +36,11 @@ describe('provision.ts streams', () => {
   const provision = (options: readonly string[], settings: Record<string, string> = {}) => {
     const { promise, resolve } = Promise.withResolvers<Outcome>();
     const env = { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('provisioner'), ...settings };
-    execFile(process.execPath, [programOf('provision'), 'streams', ...options], { env }, (error, stdout, stderr) =>
-      resolve({ code: error?.code ?? 0, stdout, stderr }),
+    execFile(
+      process.execPath,
+      [programOf('provision'), 'streams', ...options],
+      { env },
+      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }),
     );
     return promise;
   };

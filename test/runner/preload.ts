@@ -6,9 +6,12 @@ import path from 'node:path';
 import process from 'node:process';
 import threads, { isMainThread, type WorkerOptions } from 'node:worker_threads';
 import { WORKERS } from '../../scripts/bundle/workers.ts';
+import { loadLibraries } from './load-libraries.ts';
 
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
 if (bundles !== undefined) startThreadsFrom(bundles);
+const libraries = process.env.COLONNADE_TEST_LIBRARIES;
+if (libraries !== undefined) loadLibraries(libraries);
 
 // Skip Node.js's symlink resolution for relative imports, which takes a sixth of a test file's startup time.
 registerHooks({
