@@ -2,27 +2,14 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zMoved } from '../moved.ts';
-import { zCollectionId, zMasterId, zMinionId, zOwnEnv, zPillarName } from '../names.ts';
+import { zCollectionId, zMasterId, zMinionId, zPillarName } from '../names.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { zEffects, zMisfit, zPlanOutcome } from './effects.ts';
+import { zFileScope } from './file-scope.ts';
 import { BULK_MEDIA_TYPES } from './import.ts';
 import { operation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 import { zSchemaRequirements } from './schemas.ts';
-
-/** The scope of one file. `base` is represented as an environment with that name. */
-export const zFileScope = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('env'), id: zOwnEnv }),
-  z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
-  z.strictObject({ kind: z.literal('minion'), master: zMasterId, id: zMinionId }),
-]);
-export type FileScope = z.output<typeof zFileScope>;
-
-/** Returns a human-readable name that is unique to the scope. */
-export function nameScope(scope: FileScope): string {
-  if (scope.kind === 'minion') return `minion ${scope.master}/${scope.id}`;
-  return scope.kind === 'env' && scope.id === 'base' ? 'base' : `${scope.kind} ${scope.id}`;
-}
 
 const zCommit = z.string().regex(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/u, 'must be a full commit ID');
 

@@ -38,6 +38,7 @@ export * from './estate-files.ts';
 export * from './explain.ts';
 export * from './exposure.ts';
 export * from './field-texts.ts';
+export * from './file-scope.ts';
 export * from './history.ts';
 export * from './hooks.ts';
 export * from './identity.ts';
