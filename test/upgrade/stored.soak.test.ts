@@ -1,0 +1,4 @@
+import { RELEASES } from './release.ts';
+import { testStoredData } from './stored.ts';
+
+testStoredData(RELEASES['0.3']);
