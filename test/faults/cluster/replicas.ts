@@ -1,8 +1,14 @@
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type InstallationSecrets, type ServiceProcess, startService } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
-import { PROGRAMS, type ProgramName, programOf } from '../../../packages/service-kit/src/programs.ts';
+import {
+  bundleOf,
+  PROGRAMS,
+  type ProgramName,
+  programOf,
+} from '../../../packages/service-kit/src/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
 
 export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
@@ -23,9 +29,12 @@ type ReplicaOptions = {
   env(id: string): Env;
 };
 
-/** Earlier releases run from their sources. */
-export const programIn = (root: string, name: ProgramName): string =>
-  root === CHECKOUT ? programOf(name) : path.join(root, PROGRAMS[name]);
+/** An earlier release runs from its bundles, which start faster, or from its sources if it has none. */
+export function programIn(root: string, name: ProgramName): string {
+  if (root === CHECKOUT) return programOf(name);
+  const bundle = path.join(root, bundleOf(name));
+  return existsSync(bundle) ? bundle : path.join(root, PROGRAMS[name]);
+}
 
 /** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
 export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
