@@ -1,0 +1,19 @@
+// The last release's tests of commands, flags, output and exit codes.
+import { testReleasedFiles } from './released-tests.ts';
+
+testReleasedFiles(
+  [
+    'packages/cli/test/audit.test.ts',
+    'packages/cli/test/behaviour.long.test.ts',
+    'packages/cli/test/commands-bulk.test.ts',
+    'packages/cli/test/commands-estate.test.ts',
+    'packages/cli/test/commands-history.long.test.ts',
+    'packages/cli/test/commands-hooks.long.test.ts',
+    'packages/cli/test/commands-operate.long.test.ts',
+    'packages/cli/test/commands-pillar.test.ts',
+    'packages/cli/test/commands-policies.long.test.ts',
+    'packages/cli/test/commands-tasks.test.ts',
+    'packages/cli/test/daily-work.long.test.ts',
+  ],
+  267,
+);

@@ -1,0 +1,85 @@
+// Runs test files of the last release against this version's programs.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFile, realpath } from 'node:fs/promises';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
+import { bundleOf, PROGRAMS, type ProgramName, programOf } from '../../packages/service-kit/src/programs.ts';
+import { tempDir } from '../support/temp.ts';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { DIFFERENCES } from './differences.ts';
+import type { Result } from './reporter.ts';
+
+const CLI = 'packages/cli/src/run.ts';
+
+/**
+ * Adds a test for each file, with a subtest for each test in it. Only the tests in `DIFFERENCES` may fail, and they must.
+ * @param atLeast the number of tests in these files, so that none is lost unnoticed
+ */
+export function testReleasedFiles(files: readonly string[], atLeast: number): void {
+  let count = 0;
+  for (const file of files)
+    test(`${file} of ${LAST_RELEASE}`, async (t) => {
+      const release = await realpath(await installRelease(LAST_RELEASE));
+      const { results, used, crash } = await runReleasedFile(release, file, t.signal);
+      count += results.length;
+      await compareResults(t, file, results);
+      if (results.every(({ error }) => error === undefined)) assert.equal(crash, '');
+      if (results.length === 0 || results.some(({ skip }) => !skip)) assertThisVersionRan(release, used);
+    });
+  test(`at least ${atLeast} released tests ran`, () => assert.ok(count >= atLeast, `only ${count} did`));
+}
+
+async function runReleasedFile(release: string, file: string, signal: AbortSignal) {
+  await using dir = await tempDir('released');
+  const [report, trace] = [path.join(dir.path, 'report'), path.join(dir.path, 'trace')];
+  // The file runs as it did in the release's CI, without its soak variations.
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(?:NODE_TEST_CONTEXT|COLONNADE_(?:TEST_SOAK|TEST_SEED|WRITE_PAGES))$/u.test(name),
+  );
+  const args = [
+    '--disable-warning=ExperimentalWarning',
+    `--import=${import.meta.resolve('./preload.ts')}`,
+    `--test-reporter=${import.meta.resolve('./reporter.ts')}`,
+    `--test-reporter-destination=${report}`,
+    path.join(release, file),
+  ];
+  const env = { ...Object.fromEntries(inherited), COLONNADE_TEST_TRACE: trace };
+  const crash = await promisify(execFile)(process.execPath, args, { cwd: release, env, signal }).then(
+    () => '',
+    String,
+  );
+  const readLines = async (name: string) =>
+    (await readFile(name, 'utf8').catch(() => '')).match(/.+/gu) ?? [];
+  const results = (await readLines(report)).map((line): Result => JSON.parse(line));
+  return { results, used: new Set(await readLines(trace)), crash };
+}
+
+async function compareResults(t: TestContext, file: string, results: readonly Result[]): Promise<void> {
+  const listed = DIFFERENCES.flatMap(({ tests }) => tests).filter((one) => one.file === file);
+  const occurred = new Set<object>();
+  for (const { name, error, skip = false } of results) {
+    const difference = listed.find((one) => name.includes(one.name) && (skip || one.error.test(error ?? '')));
+    if (difference) occurred.add(difference);
+    await t.test(name, { skip }, () => assert.ok(error === undefined || difference, error));
+  }
+  const gone = listed.filter((one) => !occurred.has(one)).map(({ name }) => name);
+  assert.deepEqual(gone, [], `differences.ts lists differences that did not occur: ${gone.join('; ')}`);
+}
+
+/** @param used the modules that the test file loaded, and the programs that it started */
+function assertThisVersionRan(release: string, used: ReadonlySet<string>): void {
+  const names = Object.keys(PROGRAMS) as ProgramName[];
+  const released = [CLI, ...Object.values(PROGRAMS), ...names.map(bundleOf)];
+  assert.deepEqual(
+    released.filter((file) => used.has(path.join(release, file))),
+    [],
+    "the release's own programs ran",
+  );
+  const current = [path.join(import.meta.dirname, '..', '..', CLI), ...names.map(programOf)];
+  assert.ok(
+    current.some((file) => used.has(file)),
+    'no program of this version ran',
+  );
+}

@@ -1,0 +1,23 @@
+import type { TestEvent } from 'node:test/reporters';
+import { inspect } from 'node:util';
+
+/** The result of one test. Its name starts with those of the suites and tests around it. */
+export type Result = { name: string; error?: string; skip?: string | boolean };
+
+/** A reporter for node:test that writes one `Result` per line. */
+// biome-ignore lint/style/noDefaultExport: node:test loads a reporter's default export
+export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  const names: string[] = [];
+  for await (const { type, data } of events) {
+    if (type === 'test:start') names[data.nesting] = data.name;
+    if (type !== 'test:pass' && type !== 'test:fail') continue;
+    const name = [...names.slice(0, data.nesting), data.name].join(' > ');
+    const error = type === 'test:fail' ? data.details.error : undefined;
+    // The tests inside report for themselves.
+    if (error && 'failureType' in error && error.failureType === 'subtestsFailed') continue;
+    if (data.details.type === 'suite' && !error && !data.skip) continue;
+    const cause = error?.cause ?? error;
+    const text = cause instanceof Error ? cause.stack : inspect(cause);
+    yield `${JSON.stringify({ name, skip: data.skip, error: error && text })}\n`;
+  }
+}
