@@ -16,7 +16,7 @@ const USAGE = `npm run release [-- [--archive FILE] [--runtimes] | --folder DIR 
   --runtimes       also write Node.js and nats-server for x64 and arm64 hosts (needs Go)
   --folder DIR     write it into a new folder, unpacked
   --check          write nothing, but list the test files that have not passed since the version
-                   was raised, and fail if there are any`;
+                   was raised, and fail if there are any. Also warn if npm has a newer Node.js`;
 
 async function prepare() {
   const { program } = await ensureBundle();
@@ -50,8 +50,10 @@ async function writeArchive(file: string, withRuntimes = false): Promise<void> {
 /** The check is imported on demand, because the container image is built without the tests. */
 async function check(): Promise<void> {
   const { checkResults } = await import('./release/check-results.ts');
-  const { isComplete, lines } = await checkResults(root);
+  const { checkNodePins } = await import('./release/check-node.ts');
+  const [warnings, { isComplete, lines }] = await Promise.all([checkNodePins(), checkResults(root)]);
   console.log(lines.join('\n'));
+  for (const warning of warnings) console.error(`warning: ${warning}`);
   if (!isComplete) process.exitCode = 1;
 }
 
