@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -13,21 +14,39 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  test:
+  # Needs no servers, so it reports within minutes.
+  verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest Node.js that the bootstrap supports (it installs a newer one), and the version that Colonnade runs on.
-        node: [18, 24]
+    timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
-          # The upgrade tests install earlier releases from the git history.
-          fetch-depth: 0
-      - uses: ./.github/actions/tools
+          persist-credentials: false
+      - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
-          node: ${{ matrix.node }}
-      # A Salt master and its minions run as root.
-      - run: sudo env "PATH=$RUNNER_TEMP/bin:$PATH" "COLONNADE_CACHE=$PWD/.tools" bash .ci/run
+          # The oldest Node.js that the bootstrap supports. It installs the pinned one.
+          node-version: 18
+      - run: npm run verify
+
+  everyday:
+    uses: ./.github/workflows/tests.yaml
+    with:
+      script: test
+      shards: '[1, 2]'
+
+  long:
+    uses: ./.github/workflows/tests.yaml
+    with:
+      script: test:long
+      shards: '[1, 2, 3, 4]'
+
+  # The one check to require for a branch. It runs after failures too, because GitHub counts a skipped job as passed.
+  passed:
+    needs: [verify, everyday, long]
+    if: always()
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - run: jq --exit-status 'all(.result == "success")' <<<"$JOBS"
+        env:
+          JOBS: ${{ toJSON(needs) }}

@@ -13,19 +13,24 @@ permissions:
 
 jobs:
   soak:
+    uses: ./.github/workflows/tests.yaml
+    with:
+      script: test:soak
+      shards: '[1, 2, 3, 4, 5, 6, 7, 8]'
+      minutes: 240
+      seed: ${{ inputs.seed || '' }}
+
+  # Nobody watches a scheduled run.
+  report:
+    needs: soak
+    if: ${{ always() && needs.soak.result != 'success' && github.event_name == 'schedule' }}
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 5
+    permissions:
+      issues: write
     steps:
-      - uses: actions/checkout@v4
-        with:
-          # The upgrade tests install earlier releases from the git history.
-          fetch-depth: 0
-      - uses: ./.github/actions/tools
-        with:
-          node: 24
-      # A Salt master and its minions run as root.
-      - run: >-
-          sudo env "PATH=$RUNNER_TEMP/bin:$PATH" "COLONNADE_CACHE=$PWD/.tools" COLONNADE_REQUIRE_ALL=1
-          ${SEED:+"COLONNADE_TEST_SEED=$SEED"} bash -c 'source .ci/install-tools && npm run test:soak'
+      - run: gh issue create --title "The soak run failed on $(date +%F)" --body "Each shard prints its seed and its failures in $RUN"
         env:
-          SEED: ${{ inputs.seed }}
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}
+          RUN: ${{ github.server_url }}/${{ github.repository }}/actions/runs/${{ github.run_id }}

@@ -1,0 +1,30 @@
+// The workflows run only on GitHub, so a linter is their only test.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { installFromConda } from '../../test/support/conda.ts';
+
+const root = path.join(import.meta.dirname, '..', '..');
+
+test('actionlint and ShellCheck accept the workflows', async (t) => {
+  const tools = await installFromConda('workflowLinters').catch((error: Error) => t.skip(error.message));
+  if (tools === undefined) return;
+  const workflows = globSync('.github/workflows/*.yaml', { cwd: root });
+  assert.ok(workflows.length > 0);
+  const { status, stdout, stderr } = spawnSync(
+    path.join(tools, 'actionlint'),
+    [`-shellcheck=${path.join(tools, 'shellcheck')}`, ...workflows],
+    { cwd: root, encoding: 'utf8' },
+  );
+  assert.equal(status, 0, stdout + stderr);
+});
+
+test('every action from another repository is pinned to a commit', () => {
+  const actions = globSync('.github/**/*.yaml', { cwd: root }).flatMap(
+    (file) => readFileSync(path.join(root, file), 'utf8').match(/(?<=uses: )[^.].*/gu) ?? [],
+  );
+  assert.ok(actions.length > 0);
+  for (const action of actions) assert.match(action, /@[0-9a-f]{40} # v\d/u);
+});

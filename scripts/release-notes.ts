@@ -1,0 +1,8 @@
+// Prints this version's release notes: `node scripts/release-notes.ts URL`. Links will point into the sources at URL.
+import { readFileSync } from 'node:fs';
+import process from 'node:process';
+import manifest from '../package.json' with { type: 'json' };
+import { releaseNotes } from './release/notes.ts';
+
+const changelog = readFileSync(new URL('../CHANGELOG.md', import.meta.url), 'utf8');
+console.log(releaseNotes(changelog, manifest.version, process.argv[2] ?? ''));
