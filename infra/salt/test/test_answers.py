@@ -178,6 +178,16 @@ class Answers(ModuleCase):
                     self.refuse(f"COLONNADE_{code.upper()}")
                 self.assertIn("it was refused", self.logged())
 
+    def test_the_longest_explanation_of_a_merger_is_logged_whole(self):
+        error = {"code": "bad_request", "message": "the cause comes last".rjust(512, ".")}
+
+        def reply(request, entry):
+            return json.dumps({"error": error, "id": entry, "ok": False, "v": 1})
+
+        with FakeMerger(self.redis.connection(), MASTER, reply):
+            self.refuse("COLONNADE_BAD_REQUEST")
+        self.assertIn(error["message"], self.logged())
+
     def test_what_is_no_reply_to_this_request_is_refused(self):
         def good(entry):
             return {"clock": 1, "id": entry, "ok": True, "pillar": {}, "v": 1}

@@ -45,3 +45,10 @@ class Inventories(ModuleCase):
         self.assertEqual(self.send.call_count, 2)
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
             self.ask({**GRAINS, "roles": "db"})
+
+    def test_the_log_has_the_cause_of_a_refusal_on_one_line(self):
+        problem = {"code": "unprocessable", "detail": "roles: too\nmany", "said": "any text"}
+        self.send.side_effect = ApiError("pillar-api answered 422", 422, problem)
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.ask()
+        self.assertRegex(self.logged(), "'web-1'.* answered 422: roles: too many$")

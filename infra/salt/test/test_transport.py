@@ -1,11 +1,15 @@
 """TLS, a Unix socket and Sentinel, on real servers."""
 
+import http.server
 import pathlib
 import shutil
+import ssl
 import subprocess
+import threading
 import unittest
 
 import redis
+from colonnade_salt.lib.api import ApiError, call_api
 from fake_merger import FakeMerger
 from support import MASTER, REDIS_SERVER, ModuleCase, RedisServer, free_port, wait_for
 
@@ -17,7 +21,9 @@ def make_certificates(folder):
         subprocess.run(["openssl", *arguments], cwd=folder, check=True, capture_output=True)
 
     new_key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
-    openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.pem", "-days", "2", "-subj", "/CN=test ca")
+    # Python 3.13 and later reject a CA that doesn't state its key usage.
+    authority = ("-subj", "/CN=test ca", "-addext", "keyUsage=critical,keyCertSign")
+    openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.pem", "-days", "2", *authority)
     openssl("req", *new_key, "-keyout", "server.key", "-out", "server.csr", "-subj", "/CN=redis.example")
     pathlib.Path(folder, "san.cnf").write_text("subjectAltName=DNS:redis.example\n")
     openssl(
@@ -54,6 +60,18 @@ class Transport(ModuleCase):
             with self.subTest(wrong):
                 self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=tls_port, tls=wrong)
         self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=tls_port)
+
+    @unittest.skipUnless(shutil.which("openssl"), "no openssl")
+    def test_a_call_to_pillar_api_says_why_its_certificate_was_refused(self):
+        make_certificates(self.folder)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.file("server.pem"), self.file("server.key"))
+        with http.server.HTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler) as server:
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.handle_request, daemon=True).start()
+            options = {"api_url": f"https://127.0.0.1:{server.server_port}", "api_ca": self.file("ca.pem")}
+            with self.assertRaisesRegex(ApiError, "IP address mismatch"):
+                call_api(options, "token", "GET", "/health")
 
     def test_a_unix_socket(self):
         path = self.file("redis.sock")

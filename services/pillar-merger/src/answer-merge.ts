@@ -201,6 +201,8 @@ export async function registerMinion(
   } catch (thrown) {
     const error = toColonnadeError(thrown);
     if (SAID.has(error.code)) throw error;
-    throw new ColonnadeError('unavailable', 'the minion could not be registered', { cause: thrown });
+    throw new ColonnadeError('unavailable', `the minion could not be registered: ${error.message}`, {
+      cause: thrown,
+    });
   }
 }

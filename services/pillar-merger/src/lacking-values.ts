@@ -1,4 +1,10 @@
-import { type Call, ColonnadeError, type estateGenerate, readOutline } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  type estateGenerate,
+  readOutline,
+  toColonnadeError,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   BASE_ENV,
@@ -47,7 +53,8 @@ export async function planWithGenerated<P extends Planned>(
     });
   const { token, master, minionId } = request;
   const { refused } = await ask({ token, master, minion_id: minionId, names }, call).catch((cause) => {
-    throw new ColonnadeError('unavailable', "the minion's own values could not be generated", { cause });
+    const why = `the minion's own values could not be generated: ${toColonnadeError(cause).message}`;
+    throw new ColonnadeError('unavailable', why, { cause });
   });
   const second = await read();
   const left = refused[0] && findLack(second.plan.merged, request);

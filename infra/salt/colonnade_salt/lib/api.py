@@ -8,6 +8,7 @@ import urllib.parse
 import urllib.request
 
 MAX_ANSWER_BYTES = 64 * 1024 * 1024
+MAX_DETAIL_CHARACTERS = 4096
 
 
 class ApiError(Exception):
@@ -18,6 +19,13 @@ class ApiError(Exception):
         self.status = status
         self.problem = problem or {}
         self.code = self.problem.get("code")
+
+    def with_detail(self) -> str:
+        """Return the message and pillar-api's own explanation, which never quotes a value, on one line."""
+        detail = self.problem.get("detail")
+        if not isinstance(detail, str):
+            return str(self)
+        return f"{self}: " + "".join(one if one.isprintable() else " " for one in detail[:MAX_DETAIL_CHARACTERS])
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):
@@ -53,7 +61,8 @@ def call_api(options, token, method, route, body=None, *, query=None, headers=No
         code = f" ({problem['code']})" if problem else ""
         raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
     except (OSError, ValueError, http.client.HTTPException) as error:
-        cause = type(getattr(error, "reason", error)).__name__
+        reason = getattr(error, "reason", error)
+        cause = getattr(reason, "verify_message", None) or type(reason).__name__
         raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
 
 

@@ -15,6 +15,8 @@ from colonnade_salt.lib.redis_client import translate
 log = logging.getLogger(__name__)
 
 MAX_REQUEST_BYTES = 16 * 1024
+# The longest explanation that a merger sends with an error.
+MAX_MESSAGE_CHARACTERS = 512
 # The shortest time to live that the bridge accepts. With less time left, no request is sent.
 MIN_TTL_MS = 100
 RETRY_PAUSE_S = 0.15
@@ -165,7 +167,7 @@ def _refusal(error, entry):
     code, message = error.get("code"), error.get("message")
     if code not in MERGER_CODES:
         return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
-    return ColonnadeError(code, f"request {entry}: {str(message)[:300]!r}")
+    return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 
 
 def _refuse_constant(name):

@@ -15,6 +15,9 @@ from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.inventory import facts_of, send_inventory
 from colonnade_salt.lib.options import required_options
 
+# pillar-api answers 409 if a protection holds the inventory.
+_FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
+
 
 def accepted_minions(opts, glob="*"):
     """Return the sorted ids of the minions whose keys the master has accepted."""
@@ -62,12 +65,12 @@ def send_inventories(opts, glob, hosts=None, cached=False):
         minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
     why = "no cached grains" if cached else "no response: to send its cached grains, add cached=True"
     failed = {minion: why for minion in minions if minion not in grains}
-    for minion in counted("sent", grains, len(grains)):
+    for minion in counted("tried", sorted(grains), len(grains)):
         try:
             send_inventory(options, minion, facts_of(grains[minion], options))
         except ApiError as error:
-            if error.status not in (400, 413, 422):
-                raise
+            if error.status not in _FAULTS_OF_ONE_MINION:
+                raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
             failed[minion] = error.problem.get("detail", str(error))
     return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
 

@@ -93,7 +93,7 @@ def send_if_changed(opts, options, minion, deadline):
         # Leave half of the budget for the pillar.
         in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
     except (ApiError, ColonnadeError) as error:
-        why = f"the inventory was not sent: {getattr(error, 'detail', error)}"
+        why = f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
         if not is_known:
             raise ColonnadeError("unavailable", why) from None
         log.warning("Colonnade: minion %r: %s", minion, why)

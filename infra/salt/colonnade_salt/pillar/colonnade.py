@@ -91,6 +91,7 @@ def _lib_api(__name__):
     import urllib.request
 
     MAX_ANSWER_BYTES = 64 * 1024 * 1024
+    MAX_DETAIL_CHARACTERS = 4096
 
     class ApiError(Exception):
         """A failed call. The message never contains a token. ``problem`` is pillar-api's error document, if any."""
@@ -100,6 +101,13 @@ def _lib_api(__name__):
             self.status = status
             self.problem = problem or {}
             self.code = self.problem.get("code")
+
+        def with_detail(self) -> str:
+            """Return the message and pillar-api's own explanation, which never quotes a value, on one line."""
+            detail = self.problem.get("detail")
+            if not isinstance(detail, str):
+                return str(self)
+            return f"{self}: " + "".join(one if one.isprintable() else " " for one in detail[:MAX_DETAIL_CHARACTERS])
 
     class _NoRedirect(urllib.request.HTTPRedirectHandler):
         """Refuses redirects, which would send the token to another address."""
@@ -133,7 +141,8 @@ def _lib_api(__name__):
             code = f" ({problem['code']})" if problem else ""
             raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
         except (OSError, ValueError, http.client.HTTPException) as error:
-            cause = type(getattr(error, "reason", error)).__name__
+            reason = getattr(error, "reason", error)
+            cause = getattr(reason, "verify_message", None) or type(reason).__name__
             raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
 
     def _opener(options):
@@ -304,6 +313,8 @@ def _lib_bridge(__name__):
     log = logging.getLogger(__name__)
 
     MAX_REQUEST_BYTES = 16 * 1024
+    # The longest explanation that a merger sends with an error.
+    MAX_MESSAGE_CHARACTERS = 512
     # The shortest time to live that the bridge accepts. With less time left, no request is sent.
     MIN_TTL_MS = 100
     RETRY_PAUSE_S = 0.15
@@ -445,7 +456,7 @@ def _lib_bridge(__name__):
         code, message = error.get("code"), error.get("message")
         if code not in MERGER_CODES:
             return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
-        return ColonnadeError(code, f"request {entry}: {str(message)[:300]!r}")
+        return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 
     def _refuse_constant(name):
         raise ValueError(f"{name} is not JSON")
@@ -778,6 +789,9 @@ def _lib_fleet(__name__):
     from colonnade_salt.lib.inventory import facts_of, send_inventory
     from colonnade_salt.lib.options import required_options
 
+    # pillar-api answers 409 if a protection holds the inventory.
+    _FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
+
     def accepted_minions(opts, glob="*"):
         """Return the sorted ids of the minions whose keys the master has accepted."""
         return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
@@ -821,12 +835,12 @@ def _lib_fleet(__name__):
             minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
         why = "no cached grains" if cached else "no response: to send its cached grains, add cached=True"
         failed = {minion: why for minion in minions if minion not in grains}
-        for minion in counted("sent", grains, len(grains)):
+        for minion in counted("tried", sorted(grains), len(grains)):
             try:
                 send_inventory(options, minion, facts_of(grains[minion], options))
             except ApiError as error:
-                if error.status not in (400, 413, 422):
-                    raise
+                if error.status not in _FAULTS_OF_ONE_MINION:
+                    raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
                 failed[minion] = error.problem.get("detail", str(error))
         return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
 
@@ -945,7 +959,7 @@ def _lib_inventory(__name__):
             # Leave half of the budget for the pillar.
             in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
         except (ApiError, ColonnadeError) as error:
-            why = f"the inventory was not sent: {getattr(error, 'detail', error)}"
+            why = f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
             if not is_known:
                 raise ColonnadeError("unavailable", why) from None
             log.warning("Colonnade: minion %r: %s", minion, why)

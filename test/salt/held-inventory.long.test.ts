@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { openShell, type Shell } from '../../packages/cli/test/shell.ts';
+import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
+import { type Salt, startSalt } from '../support/salt.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { reasonToSkip } from './full-stack.ts';
+
+/** The runner sends inventories in the order of these IDs. */
+const [PROTECTED, OTHER] = ['shop-1', 'web-1'];
+const NEW_SITE = 'amsterdam-2';
+const HELD = /the inventory of m1\/shop-1 is held by the protection prod\. .*: (colonnade .*)$/mu;
+
+describe("a protection holds a minion's changed inventory", {
+  skip: await reasonToSkip(),
+  timeout: 1_200_000,
+}, () => {
+  const owned = new AsyncDisposableStack();
+  let salt: Salt;
+  let sh: Shell;
+  let approverToken: string;
+  let logged: RegExpExecArray;
+
+  const readLog = () => readFile(path.join(salt.dir, 'master', 'log'), 'utf8');
+  const getPillar = () => salt.saltCall('pillar.items', ...salt.unmask);
+  const setSite = (site: string) => writeFile(path.join(salt.dir, 'etc', 'grains'), `site: ${site}\n`);
+
+  before(async () => {
+    const world = owned.use(await stackForTests());
+    sh = await openShell(owned.use(await bundledCli(environmentOf(world))));
+    const createToken = async (body: object) =>
+      ((await world.api.call('POST', '/tokens', { ...body })).value as { token: string }).token;
+    const { redisUser, redisPassword, token } = await world.addMaster('m1');
+    const estate = writeEstate(world.api);
+    await estate.collection('shop');
+    await estate.minion('m1', PROTECTED, ['shop']);
+    await estate.minion('m1', OTHER, []);
+    approverToken = await createToken({ sub: 'lead', roles: ['viewer'] });
+    await sh(`echo '{"properties": {"grains": {"site": "fra"}}}' > inventory.json
+      colonnade review enable
+      colonnade inventory send m1 ${PROTECTED} --file inventory.json
+      colonnade pillar create lb --collection shop --as yaml --value "!ref 'colonnade:grains:site'"
+      colonnade protection set prod --collection shop --approver lead --on-call lead --trust ci:tasks`);
+    // This token is newer than the protection, so trusting its name is not enough.
+    const inventory = await createToken({ sub: 'sender', inventories_of: 'm1' });
+    salt = owned.use(
+      await startSalt({
+        version: '3008',
+        install: 'files',
+        minion: PROTECTED,
+        otherMinion: OTHER,
+        secrets: { password: redisPassword, token, inventory },
+        colonnade: (file) => ({
+          master: 'm1',
+          host: world.stack.redis.host,
+          port: world.stack.redis.port,
+          username: redisUser,
+          password_file: file('password'),
+          token_file: file('token'),
+          api_url: world.stack.api.url,
+          inventory_token_file: file('inventory'),
+          inventory_grains: ['site'],
+        }),
+        states: {},
+      }),
+    );
+    await setSite(NEW_SITE);
+  });
+  after(() => owned.disposeAsync());
+
+  test("the minion gets only a code, and the master's log has the cause and the fix", async () => {
+    const { text } = await getPillar();
+    assert.match(text, /COLONNADE_UNAVAILABLE/u);
+    assert.doesNotMatch(text, /protection/u);
+    logged = await waitFor('the cause in the log', async () => HELD.exec(await readLog()) ?? undefined);
+    assert.ok(!(await readLog()).includes(NEW_SITE));
+  });
+
+  test('the runner lists the minion as failed, and continues with the others', async () => {
+    const readClock = () => sh(`colonnade inventory get m1 ${OTHER} --json | jq -e .clock`);
+    const earlier = await readClock();
+    const { code, value, text } = await salt.saltRun('colonnade.inventory');
+    assert.deepEqual(value, { sent: 1, failed: { [PROTECTED]: logged?.[0] }, retcode: 1 }, text);
+    assert.equal(code, 1);
+    assert.notEqual(await readClock(), earlier);
+  });
+
+  test('once the command from the log is approved, the minion gets its pillar', async () => {
+    const [, proposal] = /Proposal (\w+) is pending/u.exec(await sh(String(logged[1]), 9)) ?? [];
+    await sh(`(umask 077; echo '${approverToken}' > lead)
+      COLONNADE_TOKEN_FILE=lead colonnade proposal approve ${proposal} --apply --yes`);
+    assert.match((await getPillar()).text, new RegExp(`"lb": "${NEW_SITE}"`, 'u'));
+    const { approvers, on_call, trusted } = JSON.parse(await sh('colonnade protection get prod --json'));
+    assert.deepEqual([approvers, on_call, trusted], [['lead'], ['lead'], ['ci:tasks', 'sender:inventories']]);
+  });
+});
