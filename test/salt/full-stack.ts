@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
@@ -7,7 +8,6 @@ import { makeExactTexts } from '../support/exact-texts.ts';
 import { findPython } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
-import { soakTest } from '../support/soak-test.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -44,9 +44,9 @@ const MASTER = 'm1';
 type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
   /**
    * `basics` checks that a pillar arrives and that a state run without it is refused. `others` covers extra hosts,
-   * runners, syncs, further outages and the guard.
+   * runners, syncs and the guard. `outages` stops the other parts, one at a time.
    */
-  cases: readonly ('basics' | 'others')[];
+  cases: readonly ('basics' | 'others' | 'outages')[];
 };
 
 /** Tests one version of real Salt against a complete Colonnade. */
@@ -75,6 +75,16 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     };
 
     if (cases.includes('basics')) {
+      test('Salt runs on the Python of its official packages', (t) => {
+        const bundled = `Python ${salt.version === '3008' ? '3.14' : '3.11'}`;
+        const actual = execFileSync(scene.python, ['--version'], { encoding: 'utf8' }).replace(
+          /\.\d+\n/u,
+          '',
+        );
+        if (actual !== bundled && process.env.COLONNADE_REQUIRE_ALL !== '1')
+          return t.skip(`it runs on ${actual}; install micromamba to get ${bundled}`);
+        assert.equal(actual, bundled);
+      });
       test('show_pillar returns the files and scopes merged', () => checkShowPillar(scene));
       test('sealed and plain requests get the same pillar', () =>
         checkPlainIsEqual(scene, () => countPlainRequests(stack)));
@@ -108,13 +118,14 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
         checkSync(scene, () => checkShowPillar(scene)));
       test('the module also survives a sync on a masterless minion', () => checkSyncWithoutMaster(scene));
       test('the runner explains where each key came from', () => checkExplain(scene));
-      soakTest('the runner says when the pillar cannot be compiled', () =>
-        checkExplainWithout(scene, partOf('kms', stack, scene)),
-      );
       test('a run is refused without the library', () => checkPart(scene, partOf('library', stack, scene)));
-      for (const name of ['merger', 'redis'] as const)
-        soakTest(`a run is refused without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
       test('the guard stops a run whose external pillar was skipped', () => checkGuard(scene));
+    }
+    if (cases.includes('outages')) {
+      test('the runner says when the pillar cannot be compiled', () =>
+        checkExplainWithout(scene, partOf('kms', stack, scene)));
+      for (const name of ['merger', 'redis'] as const)
+        test(`a run is refused without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
     }
     test('the runner previews an export, or says that a single-file install cannot', () =>
       checkExportPreview(scene));
@@ -125,7 +136,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
 
 export async function reasonToSkip(): Promise<string | false> {
   if (process.getuid?.() !== 0) return "Salt's minion runs as root";
-  const python = await findPython().catch((error: Error) => error);
+  const python = await findPython('3.14').catch((error: Error) => error);
   return python instanceof Error ? python.message : await skipWithout('nats', 'redis');
 }
 

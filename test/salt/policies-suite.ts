@@ -17,8 +17,9 @@ import { reasonToSkip } from './full-stack.ts';
 const PATIENTLY = { limitMs: 90_000, everyMs: 250 };
 const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
 
-export async function describePolicies(version: '3006' | '3008'): Promise<void> {
-  describe(`policies and shared files on Salt ${version}`, {
+/** @param options.sharesFiles also sends files between two minions, which takes minutes */
+export async function describePolicies(version: '3006' | '3008', { sharesFiles = true } = {}): Promise<void> {
+  describe(`policies ${sharesFiles ? 'and shared files ' : ''}on Salt ${version}`, {
     skip: await reasonToSkip(),
     timeout: 1_200_000,
   }, () => {
@@ -63,7 +64,7 @@ export async function describePolicies(version: '3006' | '3008'): Promise<void> 
           version,
           install: 'folder',
           minion: 'web-1',
-          otherMinion: 'ca-1',
+          ...(sharesFiles && { otherMinion: 'ca-1' }),
           secrets: { password, identity },
           colonnade: (file) => ({
             master: 'm1',
@@ -149,6 +150,8 @@ export async function describePolicies(version: '3006' | '3008'): Promise<void> 
       const { text } = await salt.salt('state.apply');
       assert.equal(await read(home, 'issue'), 'Not loaded\n', text);
     });
+
+    if (!sharesFiles) return;
 
     test('a large file arrives once, and neither Salt nor Colonnade keeps a readable copy', async () => {
       // The word's length is a multiple of three, so that its base64 encoding repeats too.

@@ -1,3 +1,3 @@
 import { describeSalt } from './full-stack.ts';
 
-await describeSalt({ version: '3006', install: 'files', cases: ['basics', 'others'] });
+await describeSalt({ version: '3006', install: 'files', cases: ['basics', 'others', 'outages'] });

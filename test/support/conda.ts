@@ -10,6 +10,8 @@ const ENVIRONMENTS = {
   mongodb7: ['mongodb=7.0.34'],
   mongodb8: ['mongodb=8.3.7'],
   workflowLinters: ['actionlint=1.7.12', 'shellcheck=0.11.0'],
+  'python3.11': ['python=3.11'],
+  'python3.14': ['python=3.14.8', 'python-gil'],
 } as const;
 
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';
@@ -36,13 +38,9 @@ export async function installFromConda(
   const channel = ['--override-channels', '--channel', 'conda-forge'];
   await installOnce(target, async (partial) => {
     console.error(`colonnade: ${packages.join(' and ')} from conda-forge ...`);
-    await runCommand(
-      micromamba,
-      ['create', '--yes', '--quiet', ...channel, '--prefix', partial, ...packages],
-      {
-        env,
-      },
-    );
+    // Some programs contain their own path, which must be the final one.
+    const place = ['--prefix', partial, '--relocate-prefix', target];
+    await runCommand(micromamba, ['create', '--yes', '--quiet', ...channel, ...place, ...packages], { env });
   });
   return programs;
 }

@@ -4,15 +4,19 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, realpath, rename, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { toolsCache } from '@colonnade/embedded/servers';
+import { findOnPath, toolsCache } from '@colonnade/embedded/servers';
+import { installFromConda } from './conda.ts';
 import { withLock } from './lock.ts';
 
 const run = promisify(execFile);
-/** Prefer the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */
-const names = ['/usr/bin/python3', 'python3', 'python3.12', 'python3.11', 'python3.10'];
-/** The Python versions that the tested Salt releases run on. Their dependencies have no wheels for other versions. */
-const oldest = [3, 10];
-const newest = [3, 12];
+
+/** The versions that the tests run on. */
+const VERSIONS = ['3.10', '3.11', '3.12', '3.13', '3.14'];
+/** The Pythons in the official packages of Salt 3008, and of 3006 and 3007, with the versions that can stand in. */
+const BUNDLED = { '3.14': VERSIONS, '3.11': ['3.10', '3.11', '3.12'] };
+
+type Bundled = keyof typeof BUNDLED;
+type Python = { command: string; version: string };
 
 /** Salt needs timelib, which pip compiles with Python's headers. */
 const PROBE = `import ensurepip, os, sys, sysconfig, venv
@@ -21,33 +25,51 @@ print("%d.%d.%d" % sys.version_info[:3])`;
 
 /**
  * Finds a Python that can create virtual environments.
+ * @param wanted a version to get from conda-forge. Without micromamba, an installed Python has to do
  * @throws Error that says what to install
  */
-export async function findPython(): Promise<{ command: string; version: string }> {
-  for (const command of names) {
-    const found = await run(command, ['-c', PROBE]).catch(() => undefined);
-    const version = found?.stdout.trim() ?? '';
-    if (isBetween(version)) return { command, version };
-  }
+export async function findPython(wanted?: Bundled): Promise<Python> {
+  const versions = wanted === undefined ? VERSIONS : BUNDLED[wanted];
+  const best = wanted && ((await findInConda(wanted)) ?? (await findInstalled([wanted])));
+  const found = best ?? (await findInstalled(versions));
+  if (found !== undefined) return found;
   throw new Error(
-    'no Python 3.10 to 3.12 with venv and headers was found; install them with: sudo apt-get install python3-venv python3-dev',
+    `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; install them with: sudo apt-get install python3-venv python3-dev`,
   );
 }
 
-function isBetween(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major === oldest[0] && minor >= (oldest[1] as number) && minor <= (newest[1] as number);
+/** Prefers the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */
+async function findInstalled(versions: readonly string[]): Promise<Python | undefined> {
+  for (const command of ['/usr/bin/python3', 'python3', ...versions.map((one) => `python${one}`)]) {
+    const python = await probe(command);
+    if (versions.some((one) => python?.version.startsWith(`${one}.`))) return python;
+  }
+  return undefined;
+}
+
+async function findInConda(version: Bundled): Promise<Python | undefined> {
+  if (findOnPath('micromamba', process.env).length === 0) return undefined;
+  return await probe(path.join(await installFromConda(`python${version}`), 'python3'));
+}
+
+async function probe(command: string): Promise<Python | undefined> {
+  const found = await run(command, ['-c', PROBE]).catch(() => undefined);
+  return found && { command, version: found.stdout.trim() };
 }
 
 /**
  * Creates a virtual environment with exactly these pinned requirements, once and atomically, in the tools cache. If
  * several processes call this at the same time, one builds it and the others wait.
  * @param name a readable prefix for the folder name, which ends in a hash of the Python version and the requirements
+ * @param wanted see `findPython`. An environment with Salt gets the version that Salt's official packages bundle
  * @returns the path of its Python
  * @throws Error with the end of pip's output
  */
-export async function ensureVenv(name: string, requirements: readonly string[]): Promise<string> {
-  const python = await findPython();
+export async function ensureVenv(name: string, pins: readonly string[], wanted?: Bundled): Promise<string> {
+  const salt = pins.find((one) => one.startsWith('salt=='));
+  const python = await findPython(salt === undefined ? wanted : bundledWith(salt));
+  // Some of the pinned dependencies of Salt need Python 3.11, so let pip choose older ones.
+  const requirements = salt !== undefined && python.version.startsWith('3.10.') ? [salt] : pins;
   const identity = JSON.stringify([python.version, [...requirements].sort()]);
   const hash = createHash('sha256').update(identity).digest('hex').slice(0, 16);
   const cache = toolsCache(process.env);
@@ -59,6 +81,10 @@ export async function ensureVenv(name: string, requirements: readonly string[]):
     });
   }
   return path.join(await realpath(link), 'bin', 'python');
+}
+
+function bundledWith(salt: string): Bundled {
+  return /^salt==300[67]\./u.test(salt) ? '3.11' : '3.14';
 }
 
 /**

@@ -62,6 +62,8 @@ export type Salt = AsyncDisposable & {
   restartMaster(options: { library: boolean }): Promise<void>;
   /** The arguments that `pillar.items` needs to show values, because Salt 3008 masks them by default. */
   unmask: readonly string[];
+  /** The Python that runs Salt. */
+  python: string;
   /** The path from which Salt loads the external pillar. */
   moduleFile: string;
   stop(): Promise<void>;
@@ -107,6 +109,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
   const salt: Omit<Salt, 'stop' | typeof Symbol.asyncDispose> = {
     dir,
     minion: options.minion,
+    python,
     moduleFile,
     unmask: options.version === '3008' ? ['unmask=True'] : [],
     salt: (...args) => salt.saltTo(options.minion, ...args),

@@ -20,7 +20,7 @@ const CRYPTOGRAPHY = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
 const runs = [
   {
     title: 'the ext_pillar module with redis 8.1.0',
-    findPython: () => ensureVenv('redis', ['redis==8.1.0']),
+    findPython: () => ensureVenv('redis', ['redis==8.1.0'], '3.14'),
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
       ...[
@@ -45,7 +45,7 @@ const runs = [
   },
   ...CRYPTOGRAPHY.map((version) => ({
     title: `the seal with cryptography ${version}`,
-    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0']),
+    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0'], '3.14'),
     modules: ['test_seal'],
   })),
 ];
