@@ -40,13 +40,6 @@ export const FLOWS = {
     advice: 'Check the log of audit-sink for AUDIT, or else of hook-runner.',
     urgent: ['failing'],
   },
-  outbox: {
-    what: 'Events in the outbox',
-    item: 'event',
-    advice:
-      "Hooks, generations and subscribers are waiting too. pillar-api's log says why NATS refuses them.",
-    urgent: ['waiting'],
-  },
   audit: {
     what: 'Audit records on their way to NATS',
     item: 'audit record',

@@ -118,7 +118,7 @@ function describe(error: unknown): string {
   const message = typeof error === 'string' ? error : toColonnadeError(error).message;
   const code = systemCodeOf(error);
   const text = code === undefined || message.includes(code) ? message : `${message} (${code})`;
-  return clipText(text.replaceAll(/([a-z][\w+]*:\/\/)(?:\S*@)?([^\s/?#]*)\S*/giu, '$1$2'), ERROR_CHARS);
+  return clipText(text.replaceAll(/:\/\/(?:\S*@)?([^\s/?#]*)\S*/gu, '://$1'), ERROR_CHARS);
 }
 
 /** Finds a code such as ENOSPC among an error's causes. */
