@@ -131,6 +131,7 @@ test('an audit record is described in plain words', () => {
     [tell('POST /masters/:id/tokens', { status: 201 }), 'created a token for master N'],
     [tell('PUT /pillars/:pid/outline'), 'changed N'],
     [tell('DELETE /sign-in'), 'signed out'],
+    [tell('DELETE /health/services/:name'), 'retired the service N'],
     [tell('POST /keys/:name/undestroy', { verb: 'key.undestroy' }), 'canceled the destruction of key N'],
   ])
     assert.equal(told, expected);

@@ -72,6 +72,7 @@ const PHRASES = new Map(
     'create events/ack': 'acknowledge events',
     'create events/next': 'fetch events',
     'create events/retry-hooks': 'retry the hooks of event *',
+    'delete health/services': 'retire the service *',
     'create hooks/run': 'run the hooks of *',
     'get hooks/runs': 'list the hook runs',
     'get generations/current': 'read the current generation',

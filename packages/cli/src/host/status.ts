@@ -6,6 +6,7 @@ import { judgeCopies, judgeProvisioned, judgeStoring } from '@colonnade/bus/judg
 import {
   ColonnadeError,
   describeProblem,
+  type Evidence,
   type HealthProblem,
   listProblems,
   OPTIONAL_SERVICES,
@@ -97,17 +98,27 @@ async function findProblems(
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
   }
-  const survey = await inspector.survey();
-  const { streams, consumers, vitals, storageFault } = survey;
-  const lacks = ['store', 'exchange', 'hook-runner', 'tls-rotator'] as const;
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
+  const unreported = (...lacks: Evidence[]) =>
+    unknownState("pillar-api's report", advice, [
+      'store',
+      'exchange',
+      'hook-runner',
+      'tls-rotator',
+      ...lacks,
+    ]);
+  // The other probes decide whether a failure of NATS ends the command.
+  const survey = await inspector.survey().catch(() => undefined);
+  if (survey === undefined) return listProblems([unreported('nats', 'vitals', 'streams')]);
+  const { streams, consumers, vitals, storageFault } = survey;
   return listProblems([
     ...judgeProcesses(survey, needed),
     ...(storageFault === undefined ? judgeProvisioned(streams, consumers) : []),
+    ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeStoring(streams, vitals),
     ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeCopies('NATS server', streams),
-    unknownState("pillar-api's report", advice, lacks),
+    storageFault === undefined ? unreported() : unreported('streams'),
   ]);
 }
 
