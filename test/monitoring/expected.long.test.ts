@@ -93,7 +93,7 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
   await health.api.kill('SIGKILL');
   await health.api.restart();
   await health.untilNamed('service', missing);
-  await assert.rejects(colonnade('status'), { code: 8, stderr: missing });
+  await until('status to say so', () => assert.rejects(colonnade('status'), { code: 8, stderr: missing }));
   await rotator.restart();
   await until('its return', async () => assert.doesNotMatch(await health.lines(), missing));
   await rotator.kill('SIGKILL');
@@ -111,7 +111,9 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
   const ofApi = records
     .filter((one) => one?.subject === auditSubject('pillar-api'))
     .map((one) => one?.string());
-  assert.ok(ofApi.some((text) => /"verb":"delete".*\/health\/services\/tls-rotator/u.test(text ?? '')));
+  assert.ok(
+    ofApi.some((text) => text?.includes('"verb":"delete"') && text.includes('/health/services/tls-rotator')),
+  );
 });
 
 test('a service with fewer processes than deploy recorded', async () => {

@@ -25,6 +25,17 @@ test('the majority decides which clock is wrong, and a slow survey is not a diff
   assert.deepEqual(judge({ a: -60_000, b: 0, c: 0 }), ['now: The clock of a is 60 s behind the other hosts']);
 });
 
+test('of two hosts, only the one whose clock is far from ours is wrong, even in an older survey', () => {
+  const clocks = [
+    { host: 'a', clock_ms: Date.now() - 10_000 },
+    { host: 'b', clock_ms: Date.now() + 3_600_000 },
+  ];
+  assert.deepEqual(
+    judgeClocks(clocks, 1000).map(({ about }) => about),
+    ['b'],
+  );
+});
+
 test('a standby counts toward a minimum, and a service that is gone is left to its own check', () => {
   const judge = (pinged: number, reported: number) =>
     told(judgeMinimums(processes('hook-runner', pinged, reported), { 'hook-runner': 2 }));

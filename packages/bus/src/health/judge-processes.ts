@@ -90,7 +90,7 @@ export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' 
 }
 
 /**
- * Reports each host whose clock disagrees with the median. Of two hosts, the one that examines counts as right.
+ * Reports each host whose clock disagrees with the median. In a tie, the clock closer to ours counts as right.
  * @param windowMs the span within which all the clocks were read, which does not count as a difference
  */
 export function judgeClocks(
@@ -100,8 +100,9 @@ export function judgeClocks(
   const clocks = new Map(
     vitals.flatMap(({ host, clock_ms }) => (clock_ms === undefined ? [] : [[host, clock_ms]])),
   );
-  const sorted = [...clocks.values(), ...(clocks.size % 2 === 0 ? [Date.now()] : [])].sort((a, b) => a - b);
-  const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
+  const sorted = [...clocks.values()].sort((a, b) => a - b);
+  const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  const median = Date.now() < (low + high) / 2 ? low : high;
   const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
   return Array.from(clocks).flatMap(([host, clockMs]): Finding[] => {
     const offMs = Math.abs(clockMs - median);
