@@ -1,4 +1,5 @@
 // Finds out which Redis servers and Sentinels work, so that `colonnade health` notices when a failover no longer could.
+import { addAbortListener } from 'node:events';
 import type { Member } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { createRedis, createSentinel, type RedisAddress } from './redis.ts';
@@ -9,13 +10,17 @@ type Server = Readonly<Record<string, string | undefined>>;
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
 type View = { primary: Server; replicas: Server[] | undefined };
 
-export type MemberWatch = { look(): Promise<void>; list(): Member[] };
+export type MemberWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): Member[] };
 
 export function createMemberWatch(address: RedisAddress): MemberWatch {
   let members: Member[] = [];
   return {
-    async look() {
-      if (address.sentinels !== undefined) members = await findMembers(address, address.sentinels);
+    async look({ signal }) {
+      if (address.sentinels === undefined) return;
+      // A silent host takes seconds to time out, which must not delay a shutdown.
+      const stopped = Promise.withResolvers<undefined>();
+      using _listener = addAbortListener(signal, () => stopped.resolve(undefined));
+      members = (await Promise.race([findMembers(address, address.sentinels), stopped.promise])) ?? members;
     },
     list: () => members,
   };
