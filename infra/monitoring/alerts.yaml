@@ -375,6 +375,27 @@ groups:
         annotations:
           summary: "Some {{ $labels.about }} get no pillar because their merges fail."
           runbook: docs/reference/health.md
+      - alert: MinionsGotNoPillar
+        expr: max by (about) (colonnade_health_problem{check="failed_minions"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Some minions got no pillar at their last request ({{ $labels.about }})."
+          runbook: docs/reference/health.md
+      - alert: PoliciesAreRejected
+        expr: max by (about) (colonnade_health_problem{check="rejected"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Some {{ $labels.about }} keep their old policies."
+          runbook: docs/reference/health.md
+      - alert: MinionStatesAreUnknown
+        expr: max by (about) (colonnade_health_problem{check="minion_states"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The states of {{ $labels.about }} are unknown."
+          runbook: docs/reference/health.md
       - alert: SaltBoxStillAnswers
         expr: max by (about) (colonnade_health_problem{check="salt_box"})
         for: 2m

@@ -358,10 +358,35 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         tab.page.getByRole('region', { name }).getByText(text).first().waitFor();
       await card('Waiting for you', 'Accept or refuse 1 pending minion');
       await card('Expires', 'The token for intern');
-      await card('Unhealthy', 'Everything is working');
+      await card('Unhealthy', 'No minion has received a pillar yet');
       await card('Changed in the last day', 'created fresh in base');
       await tab.go('health');
       await tab.sees('20 days to the next expiry');
+    });
+
+    test('minions show their states, and the overview says that everything works once one is served', async () => {
+      const bridge = world.bridge(await world.addMaster('stated'));
+      const request = (minionId: string, pillarenv: string) =>
+        waitFor(
+          `the state of ${minionId}`,
+          async () => {
+            await bridge.ask({ minionId, pillarenv });
+            const { last_served_at, error } = await ask('GET', `/masters/stated/minions/${minionId}`);
+            return pillarenv === 'auto' ? last_served_at && !error : (error as Row).code === 'forbidden';
+          },
+          PATIENT,
+        );
+      await request('fine-1', 'auto');
+      await request('lost-1', 'minion_id:fine-1;master:stated');
+      await tab.go('minions');
+      await tab.row('fine-1').getByText('asked').waitFor();
+      await tab.page.getByLabel('State', { exact: true }).selectOption('failed');
+      await tab.row('fine-1').waitFor({ state: 'detached' });
+      await tab.row(/lost-1.*Failed.*not meant for this minion/u).click();
+      await tab.sees('Its last request failed, so it got no pillar.');
+      await request('lost-1', 'auto');
+      await tab.signIn(world.stack.secrets.adminToken);
+      await tab.sees('Everything is working');
     });
 
     test('a narrow role starts at its collections, and gets only buttons that work', async () => {

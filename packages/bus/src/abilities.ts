@@ -4,6 +4,8 @@ export const ABILITIES = {
   review: '1',
   /** The service understands the markers and rule operators added in 0.4.0. */
   markers: '1',
+  /** The service reports what became of each minion's requests and policies. */
+  outcomes: '1',
 } as const;
 
 export type Ability = keyof typeof ABILITIES;

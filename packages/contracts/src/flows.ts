@@ -27,6 +27,12 @@ export const FLOWS = {
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
     urgent: ['failing'],
   },
+  outcomes: {
+    what: "Reports of minions' requests",
+    item: 'report',
+    advice:
+      "The states of minions are out of date. Check that pillar-api runs, and that NATS has loaded this release's colonnade.conf.",
+  },
   salt_box: {
     what: "Requests on Salt.Box's channel",
     item: 'request',

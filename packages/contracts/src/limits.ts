@@ -86,8 +86,8 @@ export const LIMITS = {
   changeBacklogBytes: 1024 * 1024,
   /** The body of an HTTP request. */
   httpBodyBytes: 512 * 1024,
-  /** Failed merges that one merger reports to `colonnade health`. */
-  failedMerges: 100,
+  /** Minions whose last request one merger has not yet reported to pillar-api. Further ones are counted as dropped. */
+  unsentOutcomes: 100_000,
   /** Rows in one page of a list. */
   pageRows: 500,
   /** Recipes with `per: minion` that a change may give one minion. */

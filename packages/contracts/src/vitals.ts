@@ -37,10 +37,6 @@ export const zVitals = z.object({
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
-  /** Sent only by pillar-merger: when the process started, and when it last served a pillar to each master. */
-  served: z
-    .object({ since_ms: int(), last: z.array(z.object({ master: z.string(), at_ms: int() })) })
-    .optional(),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /** The flows that are failing, have items waiting or have dropped some. 0.4.0 and earlier send none. */
@@ -74,10 +70,6 @@ export const zVitals = z.object({
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
   salt_box_subscribers: zAmount.optional(),
-  /** Sent only by pillar-merger, since 0.4.0: the merges that failed because of invalid data. */
-  failed_merges: z
-    .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
-    .optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 
@@ -92,7 +84,6 @@ export type OwnVitals = Partial<
     | 'members'
     | 'expiry_stages'
     | 'master_tokens'
-    | 'served'
     | 'failed_events'
     | 'hook_runner'
     | 'issuers'
@@ -101,6 +92,5 @@ export type OwnVitals = Partial<
     | 'bridge_fault'
     | 'salt_box_fault'
     | 'salt_box_subscribers'
-    | 'failed_merges'
   >
 >;

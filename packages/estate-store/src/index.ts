@@ -8,6 +8,7 @@ export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';
+export type { MinionNotes } from './mutations/note-minions.ts';
 export type { Deferred, DeferredMove, DeferredUnseal } from './mutations/pillars.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';
 export type { RepositoryDraft } from './mutations/reviews.ts';
@@ -19,8 +20,10 @@ export type * from './port.ts';
 export * from './port-bulk.ts';
 export type * from './port-history.ts';
 export type * from './port-keys.ts';
+export type { StateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type { RecordsWithHistory, State } from './records/former.ts';
+export type { MinionStateRow, ReportRow } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export { deferredOf, type Proposed, readProposed, writeProposed } from './records/proposed.ts';
 export type * from './records/records.ts';
@@ -29,6 +32,7 @@ export type * from './records/traces.ts';
 export { type Basis, CLAIM_ALL, LINK } from './rules/claims.ts';
 export { kidsOf } from './rules/key-use.ts';
 export { joinMemberships, namedCollections } from './rules/memberships.ts';
+export { findLacking } from './rules/minion-state.ts';
 export { type Page, splitMinionKey } from './rules/page.ts';
 export {
   type Clearance,

@@ -1,9 +1,11 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { WriteBatch, WriteResult } from './mutations/batch.ts';
+import type { MinionNotes } from './mutations/note-minions.ts';
 import type { BulkStore } from './port-bulk.ts';
 import type { HistoryStore } from './port-history.ts';
 import type { KeyStore } from './port-keys.ts';
+import type { StateReads } from './reads/minion-states.ts';
 import type { RecordReads } from './reads/records.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type {
@@ -76,7 +78,13 @@ export interface EstateReader extends AsyncDisposable {
 export type StoreMember = { address: string; fault: string | null };
 
 /** The full interface, used only by pillar-api. */
-export interface EstateStore extends EstateReader, RecordReads, BulkStore, HistoryStore, KeyStore {
+export interface EstateStore
+  extends EstateReader,
+    RecordReads,
+    StateReads,
+    BulkStore,
+    HistoryStore,
+    KeyStore {
   /**
    * Writes a batch atomically, as one tick. Can fail with already_exists, precondition_failed, not_found, conflict,
    * bad_request and others.
@@ -102,6 +110,8 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
    * clock nor the token's tick changes.
    */
   noteTokenUse(id: string, atMs: number): Promise<void>;
+  /** Stores evidence about minions, without advancing the clock. */
+  noteMinions(notes: MinionNotes): Promise<void>;
   findIdempotent(scope: string): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
   /** Returns the oldest `limit` rows. */
   readOutbox(limit: number): Promise<readonly OutboxRow[]>;

@@ -120,6 +120,8 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     /** When `uncompared` is 0, `nodesSoFar` is the total for the generation. */
     generationWrites: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
       general.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
+    minionsUnreported: (generation: string, err: unknown) =>
+      general.warn({ generation, err }, "Cannot report the minions' states; pillar-api will ask for them"),
     generationUnpublished: (err: unknown) =>
       general.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {

@@ -18,6 +18,7 @@ import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
+import type { StateEvidence } from './minions/states/evidence.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
 import {
@@ -59,6 +60,7 @@ export type JobParts = {
   room: Room;
   denials: DenialLimit;
   examine: Examine;
+  evidence: StateEvidence;
   events: Events;
   wakeDelivery(): void;
   /** Resolves to true when there is nothing left to do. */
@@ -182,6 +184,15 @@ export function pillarApiJobs(parts: JobParts) {
       waitsFirst: true,
       run: async () => void (await parts.examine(startCall(5000))),
       logFailure: (error) => events.jobFailed('measureHealth', error),
+    },
+    // Looks again sooner while the states of minions are unknown, as they are at startup.
+    watchMinionReports: {
+      everyMs: 10_000,
+      async run() {
+        await parts.evidence.look();
+        return parts.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
+      },
+      logFailure: (error) => events.jobFailed('watchMinionReports', error),
     },
     sweepSignIns: {
       everyMs: 600_000,

@@ -51,6 +51,8 @@ import { createLifecycle } from './minions/lifecycle.ts';
 import { listTouchedRoute } from './minions/list-touched.ts';
 import { createMembershipRepair } from './minions/membership/repair.ts';
 import { registerMinionRoute } from './minions/register-minion.ts';
+import { watchEvidence } from './minions/states/evidence.ts';
+import { reportRoutes } from './minions/states/record.ts';
 import { openApiRoutes } from './openapi/serve.ts';
 import { allRoutes } from './routes/index.generated.ts';
 import { describeWrite } from './routes/write-outcome.ts';
@@ -185,7 +187,9 @@ export async function createPillarApi(
   });
   const memberships = createMembershipRepair(estate, events.membershipsSettled);
   const generator = createGenerator(store, { estate, kms, auditor });
+  const evidence = watchEvidence({ store, bus });
   const examine = createExaminer({
+    evidence,
     findEmergencies: createEmergencySearch(store),
     findStuckProtections: () =>
       findStuckProtections(store, {
@@ -218,6 +222,7 @@ export async function createPillarApi(
         room,
         denials,
         examine,
+        evidence,
         events,
         wakeDelivery,
         registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
@@ -238,7 +243,7 @@ export async function createPillarApi(
     withReadiness(health, createOwnVitals(config, store)),
     signInSetup.issuerFaults,
   );
-  const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store)];
+  const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
   stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config, signInSetup.signInSettings?.people);
@@ -261,6 +266,7 @@ export async function createPillarApi(
     events,
     schemas,
     examine,
+    evidence,
     references,
     identities,
     subscriptions,

@@ -43,6 +43,8 @@ export type MergeAnswer = {
   pillar: { readonly [name: string]: Value };
   /** The names of the values that contain markers for numeric keys, bytes or large integers. */
   marked?: readonly string[];
+  /** The generation that the pillar comes from, if the master serves generations. */
+  generation?: string;
 };
 
 export type MergeDeps = {
@@ -58,8 +60,6 @@ export type MergeDeps = {
   beginRecord: (request: MergeRequest) => MergeRecord;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
-  /** Called with the master's id after each successful merge. */
-  onServed?: (master: string) => void;
 };
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
@@ -100,8 +100,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   }
   const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened, grains);
   const answer = { clock, pillar, ...(marked.length > 0 && { marked }) };
-  deps.onServed?.(request.master);
-  if (plan.fromGeneration) return answer;
+  if (plan.fromGeneration) return { ...answer, ...served };
   return { ...answer, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 

@@ -8,6 +8,7 @@ import type { Bridge } from './bridge/bridge.ts';
 import type { MemberWatch } from './bridge/members.ts';
 import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
+import { type Outcomes, SEND_EVERY_MS } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -17,11 +18,12 @@ type Parts = {
   estate: EstateCache;
   masters: MasterWatch;
   refusals: Refusals;
+  outcomes: Outcomes;
   telemetry: Telemetry;
 };
 
 /** The jobs that every merger runs. None needs a lease, because Redis delivers each request to one merger. */
-export function mergerJobs({ bridge, members, estate, masters, refusals, telemetry }: Parts) {
+export function mergerJobs({ bridge, members, estate, masters, refusals, outcomes, telemetry }: Parts) {
   const { session, recovery } = bridge;
   const onRedis = {
     waitsFirst: true,
@@ -57,6 +59,13 @@ export function mergerJobs({ bridge, members, estate, masters, refusals, telemet
       everyMs: 10_000,
       run: members.look,
       logFailure: (error) => telemetry.jobFailed('watchMembers', error),
+    },
+    reportOutcomes: {
+      everyMs: SEND_EVERY_MS,
+      waitsFirst: true,
+      run: outcomes.sendIfDue,
+      finish: () => outcomes.send(1000).catch((error) => telemetry.jobFailed('reportOutcomes', error)),
+      logFailure: (error) => telemetry.jobFailed('reportOutcomes', error),
     },
     recordRefusals: {
       everyMs: 10_000,

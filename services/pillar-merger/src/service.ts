@@ -2,6 +2,7 @@ import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, route } from '@colonnade/bus';
 import {
   estateGenerate,
+  estateNoteOutcomes,
   estateRegisterMinion,
   hooksAccepted,
   kmsJwks,
@@ -38,9 +39,9 @@ import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
-import { createFailedMerges } from './failed-merges.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
+import { createOutcomes, notingBridge, notingSaltBox, type Outcomes } from './outcomes.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
@@ -76,22 +77,26 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
-  const failedMerges = createFailedMerges(estate, config.pillarenvPolicy);
   const members = createMemberWatch(redisOf(config));
+  const outcomes = createOutcomes({
+    ask: (report, call) => bus.request(estateNoteOutcomes, report, call),
+    onDropped: telemetry.outcomeDropped,
+    onWaiting: telemetry.outcomesWait,
+  });
   const readChannels = (): OwnVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.lastingFault(),
     ...saltBox?.vitals(),
   });
-  const vitals = createMergerVitals(config, readChannels, failedMerges);
-  const answering = failedMerges.watch(
-    createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals }),
-  );
+  const vitals = createMergerVitals(config, readChannels);
+  const answering = createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
-  const bridge = work.use(openBridge(config, answering, { reader, telemetry, vitals, wakeSession }));
-  const saltBox = listenToSaltBox(config, answering, telemetry, work);
+  const bridge = work.use(
+    openBridge(config, answering, { reader, telemetry, outcomes, vitals, wakeSession }),
+  );
+  const saltBox = listenToSaltBox(config, answering, { telemetry, outcomes }, work);
   const jobs = work.use(
-    startJobs(mergerJobs({ bridge, members, estate, masters, refusals, telemetry }), metrics),
+    startJobs(mergerJobs({ bridge, members, estate, masters, refusals, outcomes, telemetry }), metrics),
   );
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
@@ -124,11 +129,12 @@ type BridgeParts = {
   estate: EstateCache;
   telemetry: Telemetry;
   refusals: Refusals;
+  outcomes: Outcomes;
   vitals: MergerVitals;
   wakeSession(): void;
 };
 
-type MergeParts = Omit<BridgeParts, 'reader' | 'wakeSession'>;
+type MergeParts = Omit<BridgeParts, 'reader' | 'outcomes' | 'wakeSession'>;
 
 function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   const mergeDeps = createMergeDeps(config, parts);
@@ -148,7 +154,7 @@ function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
 function listenToSaltBox(
   config: MergerConfig,
   answering: Answering,
-  telemetry: Telemetry,
+  { telemetry, outcomes }: Pick<BridgeParts, 'telemetry' | 'outcomes'>,
   work: AsyncDisposableStack,
 ) {
   const { saltBoxRedisUrl: url, saltBoxTokensDir: tokensDir } = config;
@@ -163,7 +169,7 @@ function listenToSaltBox(
       concurrency: config.concurrency,
       claimIdleMs: config.claimIdleMs,
       wake: (): void => jobs.subscribe.wake(),
-      events: telemetry.saltBox,
+      events: notingSaltBox(telemetry.saltBox, outcomes),
     }),
   );
   const jobs = work.use(startJobs(saltBoxJobs(listener), telemetry));
@@ -187,9 +193,10 @@ function openBridge(
   {
     reader,
     telemetry,
+    outcomes,
     vitals,
     wakeSession,
-  }: Pick<BridgeParts, 'reader' | 'telemetry' | 'vitals' | 'wakeSession'>,
+  }: Pick<BridgeParts, 'reader' | 'outcomes' | 'telemetry' | 'vitals' | 'wakeSession'>,
 ): Bridge {
   return createBridge({
     redis: redisOf(config),
@@ -208,7 +215,7 @@ function openBridge(
       onKey: vitals.noteKey,
     }),
     wakeSession,
-    events: telemetry,
+    events: notingBridge(telemetry, outcomes),
   });
 }
 
@@ -225,7 +232,6 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }:
     registerMinion: (request, call) =>
       registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
     policy: config.pillarenvPolicy,
-    onServed: vitals.noteServed,
     beginRecord: (request) => beginMergeRecord(auditor, request),
   };
 }

@@ -34,6 +34,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
     saltBox: saltBoxTelemetry(logger, metrics, counters),
+    outcomeDropped: () => metrics.flow('outcomes').dropped(1, 'pillar-api has not taken the earlier ones'),
+    outcomesWait: (ageMs: number) => metrics.flow('outcomes').waiting(ageMs),
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }

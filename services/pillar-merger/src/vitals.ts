@@ -1,17 +1,15 @@
 import type { BridgeKeyUse, OwnVitals, TimedBridgeKeyUse, Vitals } from '@colonnade/contracts';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { MergerConfig } from './config.ts';
-import type { FailedMerges } from './failed-merges.ts';
 
 type MasterToken = Vitals['master_tokens'][number];
 
 /**
- * The merger's report for `colonnade health`: Redis's certificates, when masters last got a pillar, which bridge keys
- * they use, and when their tokens expire.
+ * The merger's report for `colonnade health`: Redis's certificates, which bridge keys masters use, and when their
+ * tokens expire.
  */
 export type MergerVitals = {
   noteToken(token: MasterToken): void;
-  noteServed(master: string): void;
   noteKey(use: BridgeKeyUse): void;
   /** Forgets the master's unknown key, because it has stopped sealing its requests. */
   notePlain(master: string): void;
@@ -22,11 +20,7 @@ export type MergerVitals = {
 const IN_USE_MS = 86_400_000;
 
 /** @param readChannels returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
-export function createMergerVitals(
-  config: MergerConfig,
-  readChannels: () => OwnVitals,
-  failedMerges: Pick<FailedMerges, 'list'>,
-): MergerVitals {
+export function createMergerVitals(config: MergerConfig, readChannels: () => OwnVitals): MergerVitals {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
   const saltBox = saltBoxUrl.startsWith('rediss:') ? listServers("Salt.Box's Redis", saltBoxUrl, 6379) : [];
   const readRedis = createVitalsReader({
@@ -34,12 +28,9 @@ export function createMergerVitals(
     servers: [...listRedis(config), ...saltBox],
   });
   const used = new Map<string, { token: MasterToken; atMs: number }>();
-  const startedMs = Date.now();
-  const servedMs = new Map<string, number>();
   const keys = new Map<string, TimedBridgeKeyUse>();
   return {
     noteToken: (token) => void used.set(token.id, { token, atMs: Date.now() }),
-    noteServed: (master) => void servedMs.set(master, Date.now()),
     noteKey(use) {
       // A sender can make up any number of key IDs, so keep only its latest unknown one.
       const name = use.state === 'unknown' ? use.master : `${use.master} ${use.key_id}`;
@@ -49,17 +40,11 @@ export function createMergerVitals(
     async read() {
       for (const [name, { at_ms }] of keys) if (Date.now() - at_ms > IN_USE_MS) keys.delete(name);
       for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
-      const [ofRedis, failed_merges] = await Promise.all([readRedis(), failedMerges.list()]);
       return {
-        ...ofRedis,
-        failed_merges,
+        ...(await readRedis()),
         bridge_keys: [...keys.values()],
         master_tokens: Array.from(used.values(), ({ token }) => token),
         ...readChannels(),
-        served: {
-          since_ms: startedMs,
-          last: Array.from(servedMs, ([master, at_ms]) => ({ master, at_ms })),
-        },
       };
     },
   };

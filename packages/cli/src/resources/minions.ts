@@ -1,5 +1,5 @@
 import type { Answer } from '@colonnade/api-client';
-import { INVENTORY_STATES } from '@colonnade/contracts';
+import { INVENTORY_STATES, MINION_STATES } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
@@ -16,6 +16,21 @@ const COLUMNS = {
   COLLECTIONS: 'collections',
   'REGISTERED BY': 'registered_by',
   'BY RULE': 'rule_collections',
+} as const;
+
+type Minion = Answer<'GET /minions'>['items'][number];
+
+const COLUMNS_WITH_STATE = {
+  ...COLUMNS,
+  STATE: 'state',
+  'LAST REQUEST': 'last_request_at',
+  CAUSE: ({ error, rejected_by_generation: rejecting, lacks_generation: lacking }: Minion) =>
+    error?.message ??
+    (rejecting
+      ? `rejected by generation ${rejecting}`
+      : lacking
+        ? `lacks generation ${lacking}`
+        : textOf(undefined)),
 } as const;
 
 export const MINIONS = [
@@ -86,7 +101,7 @@ export const MINIONS = [
     fields: diffFields,
   }),
   apiCommand('minion get', {
-    summary: 'show one minion',
+    summary: 'show one minion, and whether it has its current pillar',
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
@@ -114,27 +129,41 @@ export const MINIONS = [
   }),
   defineCommand({
     path: 'minion list',
-    summary: 'list minions',
+    summary: 'list minions, and whether each has its current pillar',
+    details:
+      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state.',
     args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
       search: { value: 'TEXT', help: 'only minions whose ID contains this string' },
+      state: {
+        value: 'STATES',
+        help: `only minions in these states, separated by commas: ${MINION_STATES.join(', ')}`,
+      },
       ...LIMIT_OPTION,
     },
     examples: [
       ['minion list', 'the minions of all masters'],
       ['minion list --search shop', 'by part of the ID'],
+      ['minion list --state behind,failed,rejected', 'the minions that lack their current pillar'],
       ['minion list salt-east --collection shop', 'the members of a collection on one master'],
     ],
-    run(session, { args: { master }, options: { collection, search, limit } }) {
+    run(session, { args: { master }, options: { collection, search, state, limit } }) {
+      // Scripts rely on the columns of earlier releases.
+      const columns = session.isForPerson || state !== undefined ? COLUMNS_WITH_STATE : COLUMNS;
       if (master === undefined || search !== undefined)
-        return showList(session, 'GET /minions', { query: { master, collection, search }, limit }, COLUMNS);
+        return showList(
+          session,
+          'GET /minions',
+          { query: { master, collection, search, state }, limit },
+          columns,
+        );
       // Prefer this route, because its audit record names the master.
       return showList(
         session,
         'GET /masters/:master/minions',
-        { params: { master }, query: { collection }, limit },
-        COLUMNS,
+        { params: { master }, query: { collection, state }, limit },
+        columns,
       );
     },
   }),

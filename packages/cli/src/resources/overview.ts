@@ -1,6 +1,6 @@
 import type { Answer } from '@colonnade/api-client';
 import { tellAction } from '@colonnade/api-client/audit-sentences';
-import { AUDIT_KINDS, describeProblem, OPTIONAL_SERVICES, quantity } from '@colonnade/contracts';
+import { AUDIT_KINDS, describeProblem, MINION_STATES, OPTIONAL_SERVICES, quantity } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -148,6 +148,7 @@ function healthFields({
   services,
   processes = [],
   members = [],
+  minions,
   readers,
   ends,
 }: Answer<'GET /health'>): Field[] {
@@ -169,6 +170,7 @@ function healthFields({
         ];
       },
     ),
+    ...(minions ? [['minions', countsText(minions)] satisfies Field] : []),
     ...Array.from(
       hosts,
       ([host, running]): Field => [
@@ -195,6 +197,11 @@ function healthFields({
       ],
     ),
   ];
+}
+
+function countsText(counts: NonNullable<Answer<'GET /health'>['minions']>): string {
+  const some = MINION_STATES.toReversed().filter((state) => Number(counts[state]) > 0);
+  return some.map((state) => `${counts[state]} ${state}`).join(', ') || 'none';
 }
 
 /** Tells the user where to look next, because a failed hook's detail contains only the hook's own output. */

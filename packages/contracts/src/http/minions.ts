@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { int } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
+import { MINION_STATES } from '../minion-states.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
@@ -24,10 +25,38 @@ export const zMinionView = z.strictObject({
   clock: int(),
   etag: z.string(),
 });
-export const zMinionPage = pageOf(zMinionView);
+
+/** Whether a minion has its current pillar. Releases up to 0.4.0 send none of these fields. */
+const zMinionStatus = z.strictObject({
+  state: z.enum(MINION_STATES),
+  last_request_at: zTime.optional(),
+  last_pillarenv: z.string().optional(),
+  last_served_at: zTime.optional(),
+  /** Why the last request failed. */
+  error: z.strictObject({ code: z.string(), message: z.string() }).optional(),
+  /** The generation that changed the minion's pillar after it was last served. */
+  lacks_generation: z.string().optional(),
+  /** The generation in which its latest policies were vetoed or did not compile. */
+  rejected_by_generation: z.string().optional(),
+});
+export type MinionStatus = z.infer<typeof zMinionStatus>;
+
+/** The status is not part of the record, so it changes without a new `etag`. */
+const zMinionWithStatus = zMinionView.extend(zMinionStatus.partial().shape);
+export const zMinionPage = pageOf(zMinionWithStatus);
+
+const STATE = `(?:${MINION_STATES.join('|')})`;
+const STATE_FIELD = `Only minions in one of these states, separated by commas: ${MINION_STATES.map((one) => `\`${one}\``).join(', ')}. A short or empty page can still have a \`next_cursor\`.`;
 
 export const zMinionQuery = z.strictObject({
   collection: zCollectionId.optional(),
+  state: z
+    .string()
+    .regex(
+      new RegExp(`^${STATE}(?:,${STATE})*$`, 'u'),
+      `must be one or more of ${MINION_STATES.join(', ')}, separated by commas`,
+    )
+    .optional(),
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),
 });
@@ -99,6 +128,7 @@ export const MINION_OPERATIONS = [
     fields: {
       search: 'Only minions whose ID contains this string, ignoring ASCII case.',
       master: 'Only minions of this master.',
+      state: STATE_FIELD,
     },
     example: { query: { search: 'web' } },
   }),
@@ -108,13 +138,14 @@ export const MINION_OPERATIONS = [
     scope: 'target',
     query: zMinionQuery,
     answer: zMinionPage,
+    fields: { state: STATE_FIELD },
     example: { params: { master: 'salt-west' }, query: { collection: 'web' } },
   }),
   operation('GET /masters/:master/minions/:id', {
-    summary: 'Shows one minion',
+    summary: 'Shows one minion, and whether it has its current pillar',
     permission: 'estate:read',
     scope: 'target',
-    answer: zMinionView,
+    answer: zMinionWithStatus,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('GET /masters/:master/minions/:id/history', {

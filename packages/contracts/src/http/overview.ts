@@ -33,6 +33,20 @@ const zHealthReport = z.strictObject({
   at: zTime,
   /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
+  /**
+   * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
+   * and up to 0.4.0.
+   */
+  minions: z
+    .strictObject({
+      current: zCount,
+      behind: zCount,
+      failed: zCount,
+      rejected: zCount,
+      unknown: zCount,
+      last_served_at: zTime.nullable(),
+    })
+    .optional(),
   /** One entry for each process. */
   services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
   /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */

@@ -53,6 +53,7 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   collections: { parentId: INDEX.collectionParent },
   minions: { collections: INDEX.minionCollections },
   inventories: { accepted: INDEX.inventoryState },
+  minion_states: { isRejected: INDEX.minionRejected, state: INDEX.minionState },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   proposals: { state: INDEX.proposalState },
   pillars: {
@@ -208,6 +209,12 @@ export function createRows(tables: Tables, within: object) {
       const known = new Map(found.map((document) => [String(document._id), toRow(table, document)]));
       return new Map(keys.map((key) => [key, known.get(key)] as const));
     },
+    async keepKnown(table, keys) {
+      const wanted = { _id: { $in: [...keys] } } as Document;
+      const options = { ...within, projection: { _id: 1 } };
+      const found = keys.length === 0 ? [] : await of(table).find(wanted, options).toArray();
+      return new Set(found.map(({ _id }) => String(_id)));
+    },
     async getTick(table, key) {
       const found = await of(table).findOne(byKey(table, key), { ...within, projection: { tick: 1 } });
       return found === null ? undefined : { tick: toNumber(found.tick) };
@@ -247,6 +254,13 @@ export function createRows(tables: Tables, within: object) {
     async put(table, record) {
       const document = toDocument(table, record);
       await of(table).replaceOne({ _id: document._id }, document, { ...within, upsert: true });
+    },
+    async putAll(table, records) {
+      const writes = records.map((record) => {
+        const replacement = toDocument(table, record);
+        return { replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true } };
+      });
+      if (writes.length > 0) await of(table).bulkWrite(writes, within);
     },
     async set(table, key, change, where = {}) {
       const set = fieldsOf(table, change, (name) => name in change);

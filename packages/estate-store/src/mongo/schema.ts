@@ -27,6 +27,8 @@ export const INDEX = {
   collectionParent: { parent_id: 1 },
   minion: { master: 1, id: 1 },
   minionCollections: { collections: 1, master: 1, id: 1 },
+  minionState: { state: 1, incarnation: 1, fault: 1, master: 1, id: 1, failed_at: 1 },
+  minionRejected: { is_rejected: 1, incarnation: 1, master: 1, id: 1 },
   change: { tick: 1 },
   outbox: { tick: 1, index: 1 },
   answerExpiry: { expires_at: 1 },
@@ -142,6 +144,8 @@ export async function addCollections(db: Db): Promise<void> {
     'protections',
     'proposals',
     'proposed',
+    'minion_states',
+    'reports',
   ] as const) {
     const name = TABLE_NAMES[table];
     try {
@@ -158,6 +162,8 @@ export async function addCollections(db: Db): Promise<void> {
 /** Creates the indexes added after schema 7. MongoDB keeps them up to date even when an earlier release writes. */
 export async function addIndexes(db: Db): Promise<void> {
   await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
+  await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionState });
+  await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
   const pillars = db.collection(TABLE_NAMES.pillars);
   const all = await pillars.indexes();
   if (all.some(({ key }) => 'has_outline' in key)) return;

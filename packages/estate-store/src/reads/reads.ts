@@ -9,6 +9,7 @@ import type { ReadClock } from '../rules/clock.ts';
 import { checkLimit, type PageRequest } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
 import { findMoves, readReasons, readStates } from './former.ts';
+import { createStateReads, type StateReads } from './minion-states.ts';
 import { createPickReads } from './picks.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
@@ -16,6 +17,7 @@ import { findScopeChange, readScopeHistory, readScopePage } from './scope-histor
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
   PickReads &
+  StateReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
@@ -36,6 +38,7 @@ export function createReads(
   return {
     ...createRecordReads(read),
     ...createPickReads(read),
+    ...createStateReads(read),
     getPillar: (pid) => read((rows) => rows.get('pillars', pid)),
     findPillar: (tgtType, tgtId, name, pillarenv) =>
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),

@@ -6,6 +6,7 @@ import type {
   SignInIdentity,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
+import type { MinionStateRow, ReportRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
 import type { FormerRow, Lease, NoteRow, OutboxRow, SavedResponse } from './traces.ts';
 
@@ -233,6 +234,8 @@ export type Records = {
   proposed: ProposedRow;
   former: FormerRow;
   notes: NoteRow;
+  minion_states: MinionStateRow;
+  reports: ReportRow;
 };
 
 /** Everything that makes up an estate, apart from its clock. */
@@ -379,6 +382,35 @@ const TABLES = {
     tick: 'number',
   },
   notes: { id: 'text', reason: 'text', tick: 'number' },
+  minion_states: {
+    master: 'text',
+    id: 'text',
+    incarnation: 'text',
+    state: 'text',
+    askedAtMs: 'time??',
+    pillarenv: 'text??',
+    fault: 'text??',
+    code: 'text??',
+    reason: 'text??',
+    failedAtMs: 'time??',
+    failedTick: 'number??',
+    servedAtMs: 'time??',
+    servedTick: 'number??',
+    servedGeneration: 'text??',
+    digest: 'text??',
+    changedTick: 'number??',
+    changedGeneration: 'text??',
+    acceptedGeneration: 'text??',
+    isRejected: 'flag',
+    rejectedGeneration: 'text??',
+  },
+  reports: {
+    id: 'text',
+    incarnation: 'text',
+    seenAtMs: 'time??',
+    servedAtMs: 'time??',
+    generation: 'text??',
+  },
   marks: {
     ...place,
     isSecret: 'flag',
@@ -402,6 +434,7 @@ export const ALL_TABLES = Object.keys(TABLES) as readonly Table[];
 const KEYS: { readonly [T in Table]?: readonly string[] } = {
   minions: ['master', 'id'],
   inventories: ['master', 'id'],
+  minion_states: ['master', 'id'],
   pillars: ['pid'],
   versions: ['pid', 'tick'],
   marks: ['pid', 'tick'],

@@ -35,6 +35,8 @@ export type Rows = {
   get<T extends Table>(table: T, key: string): Await<RowOf[T] | undefined>;
   /** Maps each key to its record, or to undefined if there is none. */
   getAll<T extends Table>(table: T, keys: readonly string[]): Await<Map<string, RowOf[T] | undefined>>;
+  /** Returns the keys that have a record, without reading the records. */
+  keepKnown(table: 'minions' | 'masters', keys: readonly string[]): Await<Set<string>>;
   /** The tick of a record, without reading the rest of it. */
   getTick(table: RecordTable | 'pillars', key: string): Await<{ tick: number } | undefined>;
   find<T extends Table>(table: T, query?: Query): Await<readonly RowOf[T][]>;
@@ -44,6 +46,7 @@ export type Rows = {
   count(table: Table, where: Where, max: number): Await<number>;
   /** Inserts or replaces a whole record. */
   put<T extends RecordTable | 'answers'>(table: T, record: PackedRow<RowOf[T]>): Await<void>;
+  putAll<T extends 'minion_states' | 'reports'>(table: T, records: readonly RowOf[T][]): Await<void>;
   /** Updates some fields of a record, if it exists and matches `where`. */
   set<T extends RecordTable>(
     table: T,

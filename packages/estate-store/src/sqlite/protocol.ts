@@ -1,5 +1,6 @@
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedChange } from '../mutations/import.ts';
+import type { MinionNotes } from '../mutations/note-minions.ts';
 import type { BatchHead } from '../mutations/transaction.ts';
 import type { Retention } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
@@ -25,6 +26,7 @@ export type Jobs = {
   };
   releaseLease: { ask: { name: string; holder: string }; answer: undefined };
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
+  noteMinions: { ask: MinionNotes; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
   applyImport: {
     ask: { id: string; changes: number; last: readonly PackedChange[] } & BatchHead;

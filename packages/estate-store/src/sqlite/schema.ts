@@ -341,6 +341,38 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   CREATE INDEX proposals_by_state ON proposals (state, id)`,
   proposed:
     'CREATE TABLE proposed (id TEXT NOT NULL PRIMARY KEY, content TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
+  minion_states: `CREATE TABLE minion_states (
+    master TEXT NOT NULL,
+    id TEXT NOT NULL,
+    incarnation TEXT NOT NULL,
+    state TEXT NOT NULL,
+    asked_at_ms INTEGER,
+    pillarenv TEXT,
+    fault TEXT,
+    code TEXT,
+    reason TEXT,
+    failed_at_ms INTEGER,
+    failed_tick INTEGER,
+    served_at_ms INTEGER,
+    served_tick INTEGER,
+    served_generation TEXT,
+    digest TEXT,
+    changed_tick INTEGER,
+    changed_generation TEXT,
+    accepted_generation TEXT,
+    is_rejected INTEGER NOT NULL,
+    rejected_generation TEXT,
+    PRIMARY KEY (master, id)
+  ) STRICT, WITHOUT ROWID;
+  CREATE INDEX minions_by_state ON minion_states (state, incarnation, fault, master, id, failed_at_ms);
+  CREATE INDEX rejected_minions ON minion_states (incarnation, master, id) WHERE is_rejected = 1`,
+  reports: `CREATE TABLE reports (
+    id TEXT NOT NULL PRIMARY KEY,
+    incarnation TEXT NOT NULL,
+    seen_at_ms INTEGER,
+    served_at_ms INTEGER,
+    generation TEXT
+  ) STRICT`,
   // See rules/claims.ts. Claims are kept as long as the rows of `changes`.
   claims:
     'CREATE TABLE claims (tick INTEGER NOT NULL, claim TEXT NOT NULL, PRIMARY KEY (tick, claim)) STRICT, WITHOUT ROWID',

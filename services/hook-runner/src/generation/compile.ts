@@ -16,7 +16,8 @@ import { nameOf } from '../store/touches.ts';
 import type { CompiledPillar } from './policy-text.ts';
 
 type Requester = Pick<Bus, 'request'>;
-export type Compiled = { minion: TouchedMinion; result: CompiledPillar | ColonnadeError };
+/** `clock` is the estate's clock at compile time. It is absent if no merger answered. */
+export type Compiled = { minion: TouchedMinion; result: CompiledPillar | ColonnadeError; clock?: number };
 
 const BUDGET_MS = 10_000;
 /** A long timeout, because no client is waiting for these requests and a merger serves its masters first. */
@@ -96,9 +97,9 @@ async function askMerger(
   const asked = minions.map(({ master, id }) => ({ master, minion_id: id }));
   const request = fresh ? { minions: asked, fresh } : { minions: asked };
   try {
-    const { items } = await bus.request(mergerCompile, request, startCall(COMPILE_BUDGET_MS));
+    const { items, clock } = await bus.request(mergerCompile, request, startCall(COMPILE_BUDGET_MS));
     if (items.length === 0) throw new ColonnadeError('internal', 'pillar-merger returned no results');
-    return minions.slice(0, items.length).map((minion, i) => ({ minion, result: resultOf(items[i]) }));
+    return minions.slice(0, items.length).map((minion, i) => ({ minion, result: resultOf(items[i]), clock }));
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     return minions.map((minion) => ({ minion, result: thrown }));

@@ -13,6 +13,7 @@ import { createMinionStep } from './minion-step.ts';
 import type { Progress } from './progress.ts';
 import type { Failure } from './put-policies.ts';
 import { removeGone } from './remove-gone.ts';
+import { type MinionReport, reportMinions } from './report-minions.ts';
 import { retryInMs } from './retry-delays.ts';
 import { createStopwatch, STEPS, type Stopwatch } from './step-times.ts';
 
@@ -70,7 +71,14 @@ export async function generate(
     telemetry.generationBegan(id, pending.touched.length, causes, totals),
   );
   const begun = await begin().finally(() => logged);
+  const report = (minions: Pick<MinionReport, 'compiled' | 'failed'>, isOfAll: boolean) => {
+    const follows = isOfAll ? undefined : store.history(1)[0]?.id;
+    return reportMinions(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch((error) =>
+      telemetry.minionsUnreported(id, error),
+    );
+  };
   if ('reason' in begun) {
+    await report({ compiled: [], failed: [] }, false);
     return await finish(id, { failed: [], ...begun, causes }, undefined, { config, deps, hooks, watch });
   }
   const { minions } = begun;
@@ -81,6 +89,8 @@ export async function generate(
   const gone = () => removeGone(pending, minions, config, store);
   step.failed.push(...(await watch.time(STEPS.remove, gone)));
   if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
+  const isOfAll = pending.touched.some(({ kind }) => kind === 'all');
+  await report({ compiled: step.digested, failed: step.failed.map(({ minion }) => minion) }, isOfAll);
   const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
   const again = planRetries(step.failed, pending.tries);
   if (again.length > 0) telemetry.minionsWait(id, again);

@@ -14,6 +14,7 @@ import {
   putPolicies,
   runFinished,
 } from './put-policies.ts';
+import type { Digested } from './report-minions.ts';
 import { STEPS } from './step-times.ts';
 
 /**
@@ -39,17 +40,19 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const failed: Failure[] = [];
   const putting = { ...deps, stateDir: config.stateDir, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, putting, failed);
+  const digested: Digested[] = [];
   const waiting: NewPolicy[] = [];
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
+    digested,
     /** Runs the hooks that an interrupted generation did not get to. */
     async runOwed(): Promise<void> {
       for (const { minion, generation } of store.owed()) await runFinished(generation, minion, putting);
     },
     async take(compiled: readonly Compiled[]): Promise<void> {
       failed.push(...compiled.flatMap(failureOf));
-      const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store));
+      const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store, digested));
       progress.done += compiled.length - changed.length;
       waiting.push(...changed);
       counts.compared += compiled.length;
@@ -91,16 +94,21 @@ function failureOf({ minion, result }: Compiled): Failure[] {
   return [{ minion, reason: `${result.code}: ${result.message}`, retryable }];
 }
 
-/** Returns the minions whose compiled policies differ from the active ones, or whose active policies are unknown. */
+/**
+ * Returns the minions whose compiled policies differ from the active ones, or whose active policies are unknown.
+ * @param digested receives every minion that compiled
+ */
 function findChanged(
   compiled: readonly Compiled[],
   rewrite: boolean,
   store: Pick<ActivationContext['store'], 'digestsOf'>,
+  digested: Digested[],
 ): readonly NewPolicy[] {
   const known = store.digestsOf(compiled.map(({ minion }) => minion));
-  return compiled.flatMap(({ minion, result }): NewPolicy[] => {
+  return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = policyOf(result);
+    digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
     const before = known.get(nameOf(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;

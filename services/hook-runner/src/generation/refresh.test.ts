@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
-import { estateListTouched, estateTotals } from '@colonnade/contracts';
+import { estateListTouched, estateNoteVerdicts, estateTotals } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -50,7 +50,8 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const request = (async (endpoint: unknown, asked: { generation?: string; minions: unknown }) => {
     const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
     if (endpoint === estateListTouched) return { minions: [minion] };
-    if (endpoint === estateTotals) throw new Error('a pillar-api of 0.1 does not answer');
+    if (endpoint === estateTotals || endpoint === estateNoteVerdicts)
+      throw new Error('a pillar-api of 0.1 does not answer');
     if (asked.generation === undefined)
       return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
     told.push(asked.minions);

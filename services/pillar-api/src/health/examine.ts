@@ -23,6 +23,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
+import type { StateEvidence } from '../minions/states/evidence.ts';
 import type { Events } from '../telemetry.ts';
 import { readBacklogs } from './backlogs.ts';
 import { watchReferences } from './broken-references.ts';
@@ -34,13 +35,12 @@ import { judgeDisk, judgeDisks, judgeUnreadable } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeIssuers } from './judge-issuers.ts';
-import { judgeMerges } from './judge-merges.ts';
 import { judgeRootKey } from './judge-root-key.ts';
 import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeSaltBoxListeners } from './judge-salt-box-listeners.ts';
+import { examineMinions, type MinionCounts } from './minion-problems.ts';
 import { expectOptionalServices } from './optional-services.ts';
-import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
 import { estimateUnhandled, type Reached } from './unhandled.ts';
@@ -51,13 +51,18 @@ type Parts = SubscriberParts & {
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS'>;
   events: Pick<Events, 'examined'>;
   references: ReferenceCache;
+  evidence: Pick<StateEvidence, 'gap'>;
   findEmergencies(): Promise<Finding[]>;
   findStuckProtections(): Promise<Finding[]>;
   generator: Pick<Generator, 'lastPass'>;
 };
 
 /** `survey` is undefined if NATS was unreachable. */
-export type Examination = { findings: Finding[]; survey: Survey | undefined };
+export type Examination = {
+  minions: MinionCounts | undefined;
+  findings: Finding[];
+  survey: Survey | undefined;
+};
 /** Checks every component and updates the metrics. An unreachable component is reported as a finding, not an error. */
 export type Examine = (call: Call) => Promise<Examination>;
 
@@ -75,9 +80,9 @@ export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
   const { store, bus, config } = parts;
   const examineReferences = watchReferences(store, parts.references);
-  const examineMasters = watchSilentMasters(store, 1000 * config.masterSilenceS);
   return async (call) => {
     const findings: Finding[] = [];
+    let minions: MinionCounts | undefined;
     const ask = <T>(who: keyof typeof SOURCES, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -105,7 +110,10 @@ export function createExaminer(parts: Parts): Examine {
             'The store',
             Promise.all([
               examineReferences(),
-              examineMasters(survey?.vitals ?? []),
+              examineMinions(store, parts.evidence.gap(), 1000 * config.masterSilenceS).then((examined) => {
+                minions = examined.counts;
+                return examined.findings;
+              }),
               parts.findEmergencies(),
               parts.findStuckProtections(),
             ]),
@@ -124,7 +132,7 @@ export function createExaminer(parts: Parts): Examine {
     if (!runs('hook-runner')) missing.push('hook-runner');
     const all = withUnknowns(findings, missing);
     parts.events.examined(all);
-    return { findings: all, survey };
+    return { findings: all, minions, survey };
   };
 }
 
@@ -153,7 +161,6 @@ async function examineSurvey(
     ...judgeSaltBox(vitals),
     ...judgeSaltBoxListeners(vitals),
     ...judgeRootKey(vitals),
-    ...judgeMerges(vitals),
     ...judgeBridgeKeys(vitals),
     ...judgeIssuers(vitals),
     ...judgeFailedEvents(vitals),

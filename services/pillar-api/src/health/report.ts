@@ -8,7 +8,7 @@ import { listIssuerStates } from './judge-issuers.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function reportHealth(
-  { findings, survey }: Examination,
+  { findings, survey, minions }: Examination,
   { access, tokenId }: Principal,
 ): HealthReport {
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
@@ -23,6 +23,7 @@ export function reportHealth(
   return {
     at: viewTime(Date.now()),
     problems: listProblems(visible),
+    ...(minions && { minions }),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
       .map(({ service, host, hook_runner }) => ({

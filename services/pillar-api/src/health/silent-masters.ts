@@ -1,39 +1,28 @@
-import type { Vitals } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, ReportRow } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Finding } from './finding.ts';
 
-type Store = Pick<EstateStore, 'listMasters' | 'listMinions'>;
-type Heard = readonly Pick<Vitals, 'service' | 'served'>[];
-
 /**
  * Finds masters that have minions but have not received a pillar for `limitMs`. Salt skips a pillar module that it
- * cannot find, so this silence is the only sign that minions are missing their pillars. The returned function throws
- * ColonnadeError `unavailable`.
+ * cannot find, so this silence is the only sign that minions are missing their pillars.
+ * @param reports the report of each master. One that has none is too new to be silent
+ * @throws ColonnadeError `unavailable`
  */
-export function watchSilentMasters(store: Store, limitMs: number): (vitals: Heard) => Promise<Finding[]> {
-  // The store does not record when a master was created, so those found by the first check count as old.
-  let appearedMs: ReadonlyMap<string, number> | undefined;
-  return async (vitals) => {
-    const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
-    // An older merger does not report which masters it has answered.
-    if (limitMs === 0 || mergers.length === 0 || mergers.some(({ served }) => !served)) return [];
-    const masters = await store.listMasters();
-    const known = appearedMs;
-    appearedMs = new Map(masters.map(({ id }) => [id, known ? (known.get(id) ?? Date.now()) : 0]));
-    // A merger that restarted has forgotten its requests.
-    const startedMs = Math.max(...mergers.map(({ served }) => served?.since_ms ?? 0));
-    const requests = mergers.flatMap((merger) => merger.served?.last ?? []);
-    const byMaster = Map.groupBy(requests, ({ master }) => master);
-    const findings: Finding[] = [];
-    for (const [master, atMs] of appearedMs) {
-      const sinceMs = Math.max(startedMs, atMs, ...(byMaster.get(master) ?? []).map(({ at_ms }) => at_ms));
-      if (Date.now() - sinceMs < limitMs) continue;
-      const { rows } = await store.listMinions({ master }, { after: undefined, limit: 1 });
-      if (rows.length > 0) findings.push(describeSilence(master, sinceMs));
-    }
-    return findings;
-  };
+export async function judgeSilentMasters(
+  store: Pick<EstateStore, 'hasMinion'>,
+  masters: readonly string[],
+  reports: readonly (ReportRow | undefined)[],
+  limitMs: number,
+  nowMs: number,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const [index, master] of masters.entries()) {
+    const sinceMs = reports[index]?.servedAtMs ?? reports[index]?.seenAtMs ?? nowMs;
+    if (limitMs === 0 || nowMs - sinceMs < limitMs) continue;
+    if (await store.hasMinion({ masters: [master], inEach: [] }))
+      findings.push(describeSilence(master, sinceMs));
+  }
+  return findings;
 }
 
 function describeSilence(master: string, sinceMs: number): Finding {

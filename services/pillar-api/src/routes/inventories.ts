@@ -20,6 +20,7 @@ import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
+import { noteRefusedInventory } from '../minions/states/record.ts';
 import type { Parts } from './parts.ts';
 
 /**
@@ -34,6 +35,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
     target: ({ id }) => itself(id),
     large: { cursorOf: ({ master, id }) => `${master}/${id}`, shown: ({ facts }) => facts },
   });
+  const tellHooks = noteFailures(estate, events);
   return [
     {
       ...implement('POST /inventories', async ({ principal, actor, body }) => {
@@ -57,7 +59,13 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         if (before !== undefined) return { status: 200, body: view };
         return { body: view, location: `${minionPath(record)}/inventory` };
       }),
-      onRefused: noteFailures(estate, events),
+      onRefused(refusal) {
+        // The response doesn't wait for this, because the store may be the reason for the refusal.
+        noteRefusedInventory(estate.store, refusal).catch((error) =>
+          events.jobFailed('noteRefusedInventory', error),
+        );
+        return tellHooks(refusal);
+      },
     },
     implement('GET /inventories', async (input) => {
       const { master, state } = input.query;

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Clock, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { type Clock, type MinionFilter, type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionPath } from '../estate/estate-events.ts';
@@ -9,6 +9,7 @@ import { checkPut } from '../http/etag.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { addStatus, listWithStatus } from '../minions/states/view.ts';
 import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewMinion } from './views.ts';
@@ -16,8 +17,20 @@ import { viewMinion } from './views.ts';
 /**
  * Routes for a master's minions and their collections. The order of the collections matters, because later ones win.
  */
-export function minionRoutes({ estate }: Parts): readonly Route[] {
+export function minionRoutes(parts: Parts): readonly Route[] {
+  const { estate } = parts;
   const minions = minionsOf(estate);
+  const shown = recordsOf(estate, {
+    what: 'minion',
+    async find({ master, id }: { master: string; id: string }) {
+      const minion = await estate.store.getMinion(master, id);
+      return minion && (await addStatus(parts, [minion]))[0];
+    },
+    view: (minion, incarnation) => ({ ...viewMinion(minion, incarnation), ...minion.status }),
+    target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
+  });
+  const list = (filter: MinionFilter, state: string | undefined) => (page: ReturnType<typeof pageOptions>) =>
+    listWithStatus(parts, { ...filter, states: state?.split(',') }, page);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
@@ -48,16 +61,16 @@ export function minionRoutes({ estate }: Parts): readonly Route[] {
       const { master, search, collection } = input.query;
       if (master !== undefined) await requireMaster(estate, master);
       const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return minions.page(input, input.query, (page) => estate.store.listMinions(filter, page));
+      return shown.page(input, input.query, list(filter, input.query.state));
     }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);
       const { collection } = input.query;
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return minions.page(input, input.query, (page) => estate.store.listMinions(filter, page));
+      return shown.page(input, input.query, list(filter, input.query.state));
     }),
-    implement('GET /masters/:master/minions/:id', minions.get),
+    implement('GET /masters/:master/minions/:id', shown.get),
     implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
       const states = await estate.store.readStates('minions', `${master}/${id}`);
       if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');

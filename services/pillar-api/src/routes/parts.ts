@@ -12,6 +12,7 @@ import type { Generator } from '../generated/generator.ts';
 import type { Examine } from '../health/examine.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Kms } from '../kms/kms.ts';
+import type { StateEvidence } from '../minions/states/evidence.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
 import type { Room } from '../service-events/room.ts';
@@ -64,6 +65,7 @@ export type Parts = SignInSetup & {
   >;
   schemas: Schemas;
   examine: Examine;
+  evidence: StateEvidence;
   references: ReferenceCache;
   identities: TaskIdentities;
 };

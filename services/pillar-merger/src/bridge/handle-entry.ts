@@ -30,6 +30,9 @@ export type EntryOutcome = {
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   durationMs: number;
   error: ColonnadeError | undefined;
+  /** Absent if the entry could not be read. */
+  request?: BridgeRequest | undefined;
+  answer?: MergeAnswer | undefined;
 };
 
 export type HandleDeps = Answering & {
@@ -60,8 +63,15 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
     'merge',
     { kind: 'server', traceparent: read.request?.traceparent, attributes },
     async () => {
-      const { code, error } = await reply(entry, read, receivedAtMs, deps);
-      deps.onOutcome({ entry, code, durationMs: performance.now() - startedMs, error });
+      const { code, error, answer } = await reply(entry, read, receivedAtMs, deps);
+      deps.onOutcome({
+        entry,
+        code,
+        durationMs: performance.now() - startedMs,
+        error,
+        request: read.request,
+        answer,
+      });
       return code;
     },
     (code) => (code === 'ok' ? undefined : code),
@@ -89,11 +99,12 @@ async function reply(
   { request, fault, seal }: ReadEntry,
   receivedAtMs: number,
   deps: HandleDeps,
-): Promise<Pick<EntryOutcome, 'code' | 'error'>> {
+): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer'>> {
   using reservation = deps.budget.open();
+  let answer: MergeAnswer | undefined;
   const attempt = async (): Promise<string> => {
     if (request === undefined) throw fault;
-    const answer = await answerInTime(entry, request, receivedAtMs, reservation, deps);
+    answer = await answerInTime(entry, request, receivedAtMs, reservation, deps);
     const text = successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
     reservation.correct(text.length);
     return text;
@@ -110,7 +121,7 @@ async function reply(
       deps.storeReply({ ...timesOf(entry, request, deps), text: seal?.(text) ?? text }),
     );
     if (!stored) return { code: 'late', error };
-    return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };
+    return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
   } catch (thrown) {
     return { code: 'lost', error: toColonnadeError(thrown) };
   }

@@ -1,6 +1,7 @@
 import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import { pause, within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
+import type { MergeAnswer } from '../answer-merge.ts';
 import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
 import { toBridgeError } from '../bridge/messages.ts';
 import type { Reservation } from '../byte-budget.ts';
@@ -17,6 +18,7 @@ export type Request = Message & { token: string; startedMs: number };
 export type Outcome = {
   code: 'ok' | BridgeErrorCode | 'other_merger' | 'late' | 'lost';
   error?: ColonnadeError | undefined;
+  answer?: MergeAnswer | undefined;
 };
 
 export type MessageDeps = Answering & {
@@ -78,16 +80,18 @@ async function reply(request: Request, hasPlace: boolean, deps: MessageDeps): Pr
   const receivedAtMs = performance.timeOrigin + request.startedMs;
   using reservation = deps.budget.open();
   let error: ColonnadeError | undefined;
-  const text = await merge(request, hasPlace, receivedAtMs, reservation, deps).catch(async (thrown) => {
-    const { minionId, pillarenv } = askedOf(request) ?? {};
-    const refused = { master: request.master, minionId, pillarenv, receivedAtMs };
-    error = await onRecord(toColonnadeError(thrown), refused, deps);
-    return errorText(request, error);
-  });
+  const { text, answer } = await merge(request, hasPlace, receivedAtMs, reservation, deps).catch(
+    async (thrown) => {
+      const { minionId, pillarenv } = askedOf(request) ?? {};
+      const refused = { master: request.master, minionId, pillarenv, receivedAtMs };
+      error = await onRecord(toColonnadeError(thrown), refused, deps);
+      return { text: errorText(request, error), answer: undefined };
+    },
+  );
   const published = await deps.claims.publish(request.replyTo, text);
   if (published === 'answered') return { code: 'other_merger' };
   if (published === 'unheard') return { code: 'late', error };
-  return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };
+  return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
 }
 
 async function merge(
@@ -105,10 +109,14 @@ async function merge(
   if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   // Don't register the minion, because the request doesn't say whether the master has accepted its key.
   const wanted = { ...asked, token, master, register: false, receivedAtMs };
-  const answer = deps.answer(wanted, startCall(leftMs), reservation);
-  const text = successText(request, await within(answer, leftMs + GUARD_MS, outOfTime));
+  const answer = await within(
+    deps.answer(wanted, startCall(leftMs), reservation),
+    leftMs + GUARD_MS,
+    outOfTime,
+  );
+  const text = successText(request, answer);
   reservation.correct(text.length);
-  return text;
+  return { text, answer };
 }
 
 function askedOf({ asked }: Message) {

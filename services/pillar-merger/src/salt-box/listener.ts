@@ -22,7 +22,7 @@ type ListenerOptions = Answering & {
   events: SubscriptionEvents & {
     dropped(why: Dropped, facts: { master?: string; reason?: string }): void;
     takenOver(request: Pick<Request, 'master'>): void;
-    ended(request: Pick<Request, 'master' | 'startedMs'>, outcome: Outcome): void;
+    ended(request: Pick<Request, 'master' | 'startedMs' | 'asked'>, outcome: Outcome): void;
   };
 };
 

@@ -8,6 +8,7 @@ import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Memberships } from '../minions/memberships.tsx';
+import { StateLine } from '../minions/state.tsx';
 import { choose } from './choice.ts';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
@@ -41,6 +42,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
     <div class="page">
       <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
       <Broken rows={rows.data ?? []} />
+      <StateLine master={master} id={id} />
       {generation && <GenerationLine generation={generation} />}
       <Rail changes={changes} span={span} isPreview={drafts.all.length > 0} />
       <div class="split" aria-busy={rows.isStale}>

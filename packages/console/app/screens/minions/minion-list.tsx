@@ -1,24 +1,26 @@
 import { showName } from '@colonnade/value/json';
 import { call, may } from '../../api/client.ts';
+import type { Minion } from '../../api/fleet.ts';
 import { PAGE_ROWS, usePages } from '../../api/load.ts';
 import { address, go, linkTo } from '../../lib/address.ts';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
+import { StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
-  const { q, master } = address.value.query;
+  const { q, master, state } = address.value.query;
   const search = q?.trim() || undefined;
   const loaded = usePages(
     (cursor, signal) =>
       call('GET /minions', {
-        query: { search, master, collection, cursor, limit: cursor ? PAGE_ROWS : '100' },
+        query: { search, master, collection, state, cursor, limit: cursor ? PAGE_ROWS : '100' },
         signal,
       }),
-    [search, master, collection],
+    [search, master, collection, state],
   );
   if (loaded.data?.length === 0 && loaded.more === undefined) {
-    if (search || master) return <p class="none">No minions match this filter.</p>;
+    if (search || master || state) return <p class="none">No minions match this filter.</p>;
     if (collection) return <p class="none">This collection has no direct members.</p>;
     return <NoMinions />;
   }
@@ -34,18 +36,24 @@ export function MinionList({ collection }: { collection?: string }) {
           more={loaded.more}
           onOpen={(one) => go(linkTo(['minions', one.master, one.id]))}
         >
-          {({ id, master, collections, rule_collections: byRule = [] }) => (
-            <div class="machine">
-              <b>{showName(id)}</b>
-              <span>{[...byRule, ...collections].map(showName).join(', ')}</span>
-              <span>
-                {collection && byRule.includes(collection) && <small class="kind">by rule</small>} {master}
-              </span>
-            </div>
-          )}
+          {(minion) => <MinionLine minion={minion} collection={collection} />}
         </List>
       )}
     </Await>
+  );
+}
+
+function MinionLine({ minion, collection }: { minion: Minion; collection?: string }) {
+  const { id, master, collections, rule_collections: byRule = [] } = minion;
+  return (
+    <div class={collection ? 'machine' : 'machine stated'}>
+      <b>{showName(id)}</b>
+      <span>{[...byRule, ...collections].map(showName).join(', ')}</span>
+      <span>
+        {collection && byRule.includes(collection) && <small class="kind">by rule</small>} {master}
+      </span>
+      {!collection && <StateCell {...minion} />}
+    </div>
   );
 }
 

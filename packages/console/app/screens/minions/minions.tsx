@@ -9,6 +9,7 @@ import { NotCovered } from '../../parts/states.tsx';
 import { MinionList } from './minion-list.tsx';
 import { PendingChip, PendingList, usePending } from './pending.tsx';
 import { Register } from './register.tsx';
+import { StateChoice } from './state.tsx';
 
 /** Loads the number of minions in each master and collection, if the user may see them. */
 export function useCounts() {
@@ -63,16 +64,18 @@ function AllMinions() {
               ))}
             </select>
           )}
+          {show !== 'pending' && <StateChoice />}
           {hasMaster && mayOnMinions('minion:write') && (
             <Button onClick={() => setRegistering(true)}>Register a minion…</Button>
           )}
         </div>
       </div>
       <div class="table wide">
-        <div class="machine head">
+        <div class={show === 'pending' ? 'machine head' : 'machine stated head'}>
           <span>Minion</span>
           <span>{show === 'pending' ? 'Inventory' : 'Collections'}</span>
           <span>Master</span>
+          {show !== 'pending' && <span>State</span>}
         </div>
         {show === 'pending' ? <PendingList pending={pending} /> : <MinionList />}
       </div>

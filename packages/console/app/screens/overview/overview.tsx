@@ -53,7 +53,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
             </li>
           )}
         </Card>
-        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty="Everything is working.">
+        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty={describeCalm(health.data)}>
           {({ title, urgency }) => (
             <li>
               <a href={linkTo(['health'])}>{title}</a> <small class="urgent">{urgency}</small>
@@ -93,6 +93,12 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
       </div>
     </div>
   );
+}
+
+/** The absence of problems proves little until a minion has been served. */
+function describeCalm(report: HealthReport | undefined): string {
+  if (report?.minions?.last_served_at) return 'Everything is working.';
+  return 'No minion has received a pillar yet. Connect a Salt master with "colonnade master create", then refresh a minion’s pillar.';
 }
 
 async function readTurns(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {

@@ -1,0 +1,81 @@
+import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import type { Rows } from '../records/rows.ts';
+import type { Clock } from '../records/traces.ts';
+import { applyOutcome, applyVerdict } from '../rules/minion-state.ts';
+import { minionCursor } from '../rules/page.ts';
+
+/** Evidence about minions. Whatever concerns an unregistered minion or master is ignored. */
+export type MinionNotes = {
+  /** The estate's current clock. */
+  clock: Clock;
+  nowMs: number;
+  outcomes?: readonly MinionOutcome[];
+  /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
+  masters?: readonly { id: string; servedAtMs?: number }[];
+  /** See `estateNoteVerdicts`. */
+  generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
+  /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
+  doubted?: readonly { master: string; id: string }[];
+};
+
+/** Stores evidence in the caller's transaction, with the same few queries for any number of minions. */
+export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void> {
+  await noteStates(rows, notes);
+  await noteMasters(rows, notes);
+  await noteGenerationEnd(rows, notes);
+}
+
+async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
+  const { clock, nowMs, outcomes = [], generation, doubted = [] } = notes;
+  const { incarnation, tick } = clock;
+  const named = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
+  const registered = await rows.keepKnown('minions', named.map(minionCursor));
+  const stored = await rows.getAll('minion_states', [...registered]);
+  const changed = new Map<string, MinionStateRow>();
+  const change = (
+    { master, id }: MinionVerdict | MinionOutcome,
+    to: (row: MinionStateRow) => MinionStateRow,
+  ) => {
+    const key = minionCursor({ master, id });
+    if (!registered.has(key)) return;
+    const found = changed.get(key) ?? stored.get(key);
+    const isKnown = found?.incarnation === incarnation;
+    changed.set(key, to(isKnown ? found : { master, id, incarnation, state: 'unknown', isRejected: false }));
+  };
+  for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
+  if (generation !== undefined)
+    for (const verdict of generation.verdicts)
+      change(verdict, (row) => applyVerdict(row, verdict, generation.id));
+  await rows.putAll('minion_states', [...changed.values()]);
+  for (const key of doubted.map(minionCursor))
+    if (!registered.has(key)) await rows.delete('minion_states', key);
+}
+
+async function noteMasters(rows: Rows, { clock: { incarnation }, nowMs, masters = [] }: MinionNotes) {
+  const registered = await rows.keepKnown(
+    'masters',
+    masters.map(({ id }) => id),
+  );
+  const stored = await rows.getAll('reports', [...registered].map(masterReportKey));
+  const changed = masters.flatMap(({ id: master, servedAtMs: atMs }) => {
+    if (!registered.has(master)) return [];
+    const id = masterReportKey(master);
+    const found = stored.get(id);
+    const row = found?.incarnation === incarnation ? found : { id, incarnation, seenAtMs: nowMs };
+    return atMs === undefined
+      ? row
+      : { ...row, servedAtMs: Math.min(Math.max(atMs, row.servedAtMs ?? 0), nowMs) };
+  });
+  await rows.putAll('reports', changed);
+}
+
+/** After a lost report, only a generation of all minions completes the evidence again. */
+async function noteGenerationEnd(rows: Rows, { clock: { incarnation }, generation }: MinionNotes) {
+  if (generation?.end === undefined) return;
+  const { follows } = generation.end;
+  const last = await rows.get('reports', GENERATIONS_KEY);
+  const reached = (last?.incarnation === incarnation && last.generation) || '';
+  if (follows !== undefined && reached < follows) return;
+  await rows.put('reports', { id: GENERATIONS_KEY, incarnation, generation: generation.id });
+}

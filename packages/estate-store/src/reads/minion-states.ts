@@ -1,0 +1,49 @@
+import type { MinionFault, MinionStateName } from '@colonnade/contracts';
+import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import type { Where } from '../records/rows.ts';
+import { minionCursor } from '../rules/page.ts';
+import type { Read } from './records.ts';
+
+/** The selections that have an index. */
+export type StateFilter =
+  | { state: MinionStateName }
+  | { fault: MinionFault; sinceMs: number }
+  | { isRejected: true };
+
+export type StateReads = ReturnType<typeof createStateReads>;
+
+const COUNT_MAX = 1_000_000;
+
+/** Reads the evidence about minions. Every read ignores the rows of other incarnations. */
+export function createStateReads(read: Read) {
+  const ofThis = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
+    row?.incarnation === incarnation ? row : undefined;
+  return {
+    /** Returns the row of each minion, in the same order. */
+    getMinionStates: (incarnation: string, minions: readonly { master: string; id: string }[]) =>
+      read(async (rows): Promise<(MinionStateRow | undefined)[]> => {
+        const keys = minions.map(minionCursor);
+        const found = await rows.getAll('minion_states', keys);
+        return keys.map((key) => ofThis(found.get(key), incarnation));
+      }),
+    countMinionStates: (incarnation: string, filter: StateFilter) =>
+      read((rows) => rows.count('minion_states', whereOf(incarnation, filter), COUNT_MAX)),
+    findMinionStates: (incarnation: string, filter: StateFilter, limit: number) =>
+      read((rows) => rows.find('minion_states', { where: whereOf(incarnation, filter), limit })),
+    /** Returns the report of each master, in the same order. */
+    getMasterReports: (incarnation: string, masters: readonly string[]) =>
+      read(async (rows) => {
+        const keys = masters.map(masterReportKey);
+        const found = await rows.getAll('reports', keys);
+        return keys.map((key) => ofThis(found.get(key), incarnation));
+      }),
+    /** Returns the last generation up to which no report is missing. */
+    getReportedGeneration: (incarnation: string) =>
+      read(async (rows) => ofThis(await rows.get('reports', GENERATIONS_KEY), incarnation)?.generation),
+  };
+}
+
+function whereOf(incarnation: string, filter: StateFilter): Where {
+  if (!('fault' in filter)) return { incarnation, ...filter };
+  return { incarnation, state: 'failed', fault: filter.fault, failedAtMs: { from: filter.sinceMs } };
+}

@@ -1,0 +1,49 @@
+import type { MinionFault, MinionStateName } from '@colonnade/contracts';
+
+/**
+ * What is known about a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
+ * doesn't advance the clock, copies leave them out, and those of another incarnation are ignored.
+ */
+export type MinionStateRow = {
+  master: string;
+  id: string;
+  incarnation: string;
+  /** Derived from the other fields, so that it can be counted. */
+  state: MinionStateName;
+  /** The last request. A refused inventory has no pillarenv. */
+  askedAtMs?: number;
+  pillarenv?: string;
+  /** Set while the last request is a failure. `failedTick` is the clock when the failure was stored. */
+  fault?: MinionFault;
+  code?: string;
+  reason?: string;
+  failedAtMs?: number;
+  failedTick?: number;
+  /** The last request that succeeded. */
+  servedAtMs?: number;
+  servedTick?: number;
+  servedGeneration?: string;
+  /** The digest of the compiled pillar, and the clock and generation that first had it. */
+  digest?: string;
+  changedTick?: number;
+  changedGeneration?: string;
+  /** If the master serves generations: the one that the minion would get now. */
+  acceptedGeneration?: string;
+  isRejected: boolean;
+  rejectedGeneration?: string;
+};
+
+/** When a source last reported. Like `MinionStateRow`, this is evidence. */
+export type ReportRow = {
+  /** `master:ID` or `generations`. */
+  id: string;
+  incarnation: string;
+  /** For a master: when it was first seen, and when it last got a pillar. */
+  seenAtMs?: number;
+  servedAtMs?: number;
+  /** For `generations`: the last one up to which no report is missing. */
+  generation?: string;
+};
+
+export const GENERATIONS_KEY = 'generations';
+export const masterReportKey = (master: string): string => `master:${master}`;

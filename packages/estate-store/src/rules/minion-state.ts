@@ -1,0 +1,66 @@
+import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
+import type { MinionStateRow } from '../records/minion-states.ts';
+
+/** Returns the row after a request. The newest request wins, in whatever order the reports arrive. */
+export function applyOutcome(
+  row: MinionStateRow,
+  outcome: MinionOutcome,
+  { tick, nowMs }: { tick: number; nowMs: number },
+): MinionStateRow {
+  // A clock that is ahead, or has been set back since, must not make one outcome outlive all later ones.
+  const askedAtMs = Math.min(outcome.at_ms, nowMs);
+  if (row.askedAtMs !== undefined && row.askedAtMs > askedAtMs && row.askedAtMs <= nowMs) return row;
+  const asked = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
+  if ('fault' in outcome) {
+    const { fault, code, reason } = outcome;
+    return withState({ ...asked, fault, code, reason, failedAtMs: askedAtMs, failedTick: tick });
+  }
+  const served = { servedAtMs: askedAtMs, servedTick: outcome.clock, servedGeneration: outcome.generation };
+  return withState({ ...asked, ...served, ...NO_FAILURE });
+}
+
+const NO_FAILURE = {
+  fault: undefined,
+  code: undefined,
+  reason: undefined,
+  failedAtMs: undefined,
+  failedTick: undefined,
+};
+
+/** Returns the row after a generation has processed the minion. */
+export function applyVerdict(
+  row: MinionStateRow,
+  { compiled, accepted, is_rejected: isRejected }: MinionVerdict,
+  generation: string,
+): MinionStateRow {
+  const next = { ...row, isRejected, rejectedGeneration: isRejected ? generation : undefined };
+  if (compiled === undefined) return withState(next);
+  const { digest, clock } = compiled;
+  next.acceptedGeneration = accepted;
+  if (digest !== row.digest)
+    Object.assign(next, { digest, changedTick: clock, changedGeneration: generation });
+  const mayBeFixed =
+    !isRejected && (row.isRejected || (digest !== row.digest && clock > (row.failedTick ?? 0)));
+  if (row.fault === 'data' && mayBeFixed) next.fault = 'passing';
+  return withState(next);
+}
+
+/** Returns the generation that a minion needs in order to be current, if it lacks one. */
+export function findLacking(row: MinionStateRow): string | undefined {
+  const { servedTick, servedGeneration, acceptedGeneration, changedTick = 0 } = row;
+  if (servedTick === undefined) return undefined;
+  if (servedGeneration !== undefined && acceptedGeneration !== undefined)
+    return servedGeneration < acceptedGeneration ? acceptedGeneration : undefined;
+  return servedTick < changedTick ? row.changedGeneration : undefined;
+}
+
+function withState(row: MinionStateRow): MinionStateRow {
+  return Object.assign(row, { state: stateOf(row) });
+}
+
+function stateOf(row: MinionStateRow): MinionStateName {
+  if (row.fault !== undefined) return 'failed';
+  if (row.isRejected) return 'rejected';
+  if (row.servedTick === undefined) return 'unknown';
+  return findLacking(row) === undefined ? 'current' : 'behind';
+}

@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
+import * as h from './harness.ts';
+
+const NOW_MS = h.NOW_MS;
+const WEB = { master: 'm1', id: 'web' };
+const served = (atMs: number, clock: number, generation?: string): MinionOutcome => ({
+  ...WEB,
+  at_ms: NOW_MS + atMs,
+  clock,
+  generation,
+});
+const failed = (atMs: number): MinionOutcome => ({
+  ...WEB,
+  at_ms: NOW_MS + atMs,
+  fault: 'data',
+  code: 'internal',
+  reason: 'app: db does not exist',
+});
+const compiled = (id: string, digest: string, clock: number, more: Partial<MinionVerdict> = {}) => ({
+  generation: { id, verdicts: [{ ...WEB, compiled: { digest, clock }, is_rejected: false, ...more }] },
+});
+
+/** Registers `WEB`. `note` stores some evidence, and returns the minion's state. */
+async function prepare(store: EstateStore) {
+  await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web'));
+  const { clock } = await h.look(store);
+  const note = async (notes: Partial<MinionNotes>) => {
+    await store.noteMinions({ clock, nowMs: NOW_MS + 100, ...notes });
+    return (await store.getMinionStates(clock.incarnation, [WEB]))[0]?.state;
+  };
+  return { clock, incarnation: clock.incarnation, note };
+}
+
+export function testMinionStates(create: h.CreateHarness): void {
+  test("a minion's state follows its requests and generations, and the clock stays", async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, note } = await prepare(store);
+      assert.equal(await note(compiled('g1', 'a', 1)), 'unknown');
+      assert.equal(await note({ outcomes: [served(1, 1)] }), 'current');
+      assert.equal(await note(compiled('g2', 'a', 5)), 'current');
+      assert.equal(await note(compiled('g3', 'b', 6)), 'behind');
+      assert.equal(await note({ outcomes: [served(2, 6)] }), 'current');
+      assert.equal(await note(compiled('g4', 'c', 7, { is_rejected: true })), 'rejected');
+      assert.equal(await note({ outcomes: [failed(4), served(3, 7)] }), 'failed');
+
+      const data = { fault: 'data', sinceMs: NOW_MS + 4 } as const;
+      for (const filter of [data, { isRejected: true }, { state: 'failed' }] as const) {
+        assert.equal(await store.countMinionStates(incarnation, filter), 1);
+        assert.equal((await store.findMinionStates(incarnation, filter, 5))[0]?.rejectedGeneration, 'g4');
+      }
+      assert.equal(await store.countMinionStates(incarnation, { ...data, sinceMs: NOW_MS + 5 }), 0);
+      assert.equal(await note(compiled('g5', 'd', 8)), 'failed');
+      assert.equal(await store.countMinionStates(incarnation, { ...data, fault: 'passing' }), 1);
+      assert.equal(await note({ outcomes: [served(5, 8)] }), 'current');
+
+      assert.equal(await note({ outcomes: [failed(1e9)] }), 'failed');
+      assert.equal(await note({ outcomes: [served(101, 8)], nowMs: NOW_MS + 101 }), 'current');
+      assert.deepEqual((await h.look(store)).clock, clock);
+    });
+  });
+
+  test('a minion that is served from generations is compared by their IDs', async () => {
+    await h.withStore(create, async (store) => {
+      const { note } = await prepare(store);
+      await note(compiled('g1', 'a', 1, { accepted: 'g1' }));
+      assert.equal(await note({ outcomes: [served(1, 9, 'g1')] }), 'current');
+      assert.equal(await note(compiled('g2', 'b', 10, { accepted: 'g1', is_rejected: true })), 'rejected');
+      assert.equal(await note(compiled('g3', 'a', 11, { accepted: 'g1' })), 'current');
+      await note({ outcomes: [served(2, 20, 'g1')] });
+      assert.equal(await note(compiled('g4', 'c', 12, { accepted: 'g4' })), 'behind');
+    });
+  });
+
+  test('evidence is kept only for registered minions and masters, and only for one incarnation', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, note } = await prepare(store);
+      const masters = [{ id: 'm1', servedAtMs: NOW_MS }, { id: 'other' }];
+      const readServed = async (of = incarnation) =>
+        (await store.getMasterReports(of, ['m1', 'other'])).map((row) => row && (row.servedAtMs ?? 'never'));
+      await note({ outcomes: [failed(1), { ...failed(1), id: 'stranger' }], masters, doubted: [WEB] });
+      await note({ masters: [{ id: 'm1', servedAtMs: NOW_MS - 1 }] });
+      assert.equal(await store.countMinionStates(incarnation, { state: 'failed' }), 1);
+      assert.deepEqual(await readServed(), [NOW_MS, undefined]);
+
+      assert.deepEqual(await store.getMinionStates('restored', [WEB]), [undefined]);
+      assert.deepEqual(await readServed('restored'), [undefined, undefined]);
+      await note({ clock: { ...clock, incarnation: 'restored' }, ...compiled('g1', 'a', 1) });
+      assert.equal((await store.getMinionStates('restored', [WEB]))[0]?.state, 'unknown');
+
+      await note({ outcomes: [served(2, 1)] });
+      await h.writeTick(store, { kind: 'minion.delete', ...WEB, expect: undefined });
+      await h.writeTick(store, { kind: 'master.delete', id: 'm1', expect: undefined });
+      assert.equal(await note({ outcomes: [served(3, 1)] }), undefined);
+      assert.deepEqual(await readServed(), [undefined, undefined]);
+    });
+  });
+
+  test('after a lost report, only a generation of all minions counts as reported', async () => {
+    await h.withStore(create, async (store) => {
+      const { incarnation, note } = await prepare(store);
+      const end = async (id: string, follows?: string) => {
+        await note({ generation: { id, verdicts: [], end: { follows } } });
+        return await store.getReportedGeneration(incarnation);
+      };
+      assert.deepEqual(
+        [
+          await end('g1', 'g0'),
+          await end('g2'),
+          await end('g3', 'g2'),
+          await end('g5', 'g4'),
+          await end('g6'),
+        ],
+        [undefined, 'g2', 'g3', 'g3', 'g6'],
+      );
+    });
+  });
+}

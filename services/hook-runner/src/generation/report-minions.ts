@@ -1,0 +1,54 @@
+import type { Bus } from '@colonnade/bus';
+import { estateNoteVerdicts, LIMITS, type MinionVerdict, startCall } from '@colonnade/contracts';
+import { forEachAtOnce } from '../for-each.ts';
+import { type MinionName, nameOf } from '../store/touches.ts';
+import { policyFolders, readOrigin } from './policy-folders.ts';
+
+/** A minion whose pillar compiled. `isServed` is true if its master has `serve: generation`. */
+export type Digested = { minion: MinionName; digest: string; clock: number; isServed: boolean };
+
+export type MinionReport = {
+  generation: string;
+  /** The previous generation, unless this one has compiled every minion. */
+  follows: string | undefined;
+  compiled: readonly Digested[];
+  failed: readonly MinionName[];
+};
+
+const BUDGET_MS = 5000;
+const FILES_AT_ONCE = 8;
+
+/**
+ * Tells pillar-api what became of a generation's minions. A lost report needs no retry here, because pillar-api notices
+ * the gap and asks for a generation of all minions.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function reportMinions(
+  bus: Pick<Bus, 'request'>,
+  stateDir: string,
+  report: MinionReport,
+): Promise<void> {
+  const { generation, follows } = report;
+  const all = await listVerdicts(stateDir, report);
+  for (let at = 0; at === 0 || at < all.length; at += LIMITS.pageRows) {
+    const verdicts = all.slice(at, at + LIMITS.pageRows);
+    const end = at + verdicts.length === all.length ? { follows } : undefined;
+    await bus.request(estateNoteVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
+  }
+}
+
+async function listVerdicts(stateDir: string, { compiled, failed }: MinionReport): Promise<MinionVerdict[]> {
+  const verdicts = new Map<string, MinionVerdict>();
+  await forEachAtOnce(compiled, FILES_AT_ONCE, async ({ minion, digest, clock, isServed }) => {
+    const { master, id } = minion;
+    // Unchanged policies keep the ID of the generation that wrote them, and that is the ID that mergers report.
+    const origin = isServed ? await readOrigin(policyFolders(stateDir, master, id).current) : undefined;
+    const accepted = origin?.generation;
+    verdicts.set(nameOf(minion), { master, id, compiled: { digest, clock }, accepted, is_rejected: false });
+  });
+  for (const { master, id } of failed) {
+    const name = nameOf({ master, id });
+    verdicts.set(name, { ...verdicts.get(name), master, id, is_rejected: true });
+  }
+  return [...verdicts.values()];
+}

@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict';
+import { DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+import type { MinionFault } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../test/support/temp.ts';
+import type { Gap } from '../minions/states/evidence.ts';
+import { noteMinions } from '../minions/states/record.ts';
+import { examineMinions } from './minion-problems.ts';
+
+const HOUR_MS = 3_600_000;
+const IDS = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
+
+/** The master `east` has minions, and `empty` has none. */
+async function start() {
+  const owned = new AsyncDisposableStack();
+  const path = `${owned.use(await tempDir('minion-problems')).path}/estate.sqlite`;
+  const store = owned.use(await openSqliteStore({ path }));
+  const mutations = [
+    ...['east', 'empty'].map((id): Mutation => {
+      const record = { id, envs: [], tokenIds: [], onUnknownMinion: 'refuse' as const };
+      return { kind: 'master.put', expect: 'absent', record };
+    }),
+    ...IDS.map((id): Mutation => {
+      const record = { master: 'east', id, collections: [], registeredBy: 't' };
+      return { kind: 'minion.put', expect: 'absent', record };
+    }),
+  ];
+  await store.write({ mutations, events: [], by: 't', atMs: 1 });
+  const fail = (fault: MinionFault, ids: readonly string[]) => {
+    const failure = { master: 'east', at_ms: Date.now(), pillarenv: 'auto', fault, code: 'x', reason: fault };
+    return noteMinions(store, { outcomes: ids.map((id) => ({ ...failure, id })) });
+  };
+  const examine = async ({ afterHours = 0, silenceHours = 0, gap = undefined as Gap | undefined } = {}) => {
+    const nowMs = Date.now() + afterHours * HOUR_MS;
+    const { findings, counts } = await examineMinions(store, gap, silenceHours * HOUR_MS, nowMs);
+    return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
+  };
+  return { path, store, fail, examine, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+test('failed minions are a problem for a day, and only a warning after an outage', async () => {
+  await using world = await start();
+  assert.deepEqual((await world.examine()).said, []);
+  await world.fail('data', IDS.slice(0, 25));
+  await world.fail('refusal', ['web-35']);
+  await world.fail('passing', ['web-36']);
+  const { said, findings, counts } = await world.examine();
+  assert.deepEqual(said, ['merges now', 'failed_minions now', 'failed_minions soon']);
+  assert.equal(findings[0]?.problem?.title, 'Merges fail for 25 minions');
+  assert.match(
+    findings[0]?.problem?.detail ?? '',
+    /^east\/web-10, .*web-14 \(pillarenv auto\): data; and 20 more/u,
+  );
+  assert.deepEqual([counts.failed, counts.unknown], [27, 3]);
+  const later = await world.examine({ afterHours: 25 });
+  assert.deepEqual([later.said, later.counts.failed], [[], 27]);
+});
+
+test('a minion that an earlier release has deleted is not reported', async () => {
+  await using world = await start();
+  await world.fail('refusal', ['web-10']);
+  using db = new DatabaseSync(world.path);
+  db.exec("DELETE FROM minions WHERE id = 'web-10'");
+  assert.deepEqual((await world.examine()).said, []);
+  assert.equal((await world.examine()).counts.failed, 0);
+});
+
+test('without reports no minion is current, and a lasting gap is a problem', async () => {
+  await using world = await start();
+  await noteMinions(world.store, { outcomes: [{ master: 'east', id: 'web-10', at_ms: 1, clock: 1 }] });
+  assert.equal((await world.examine()).counts.current, 1);
+  for (const [gap, problems] of [
+    [{ kind: 'absent' }, []],
+    [{ kind: 'unreported', forMs: 1000 }, []],
+    [{ kind: 'unreported', forMs: 61_000 }, ['minion_states soon']],
+    [{ kind: 'overdue', forMs: 130_000 }, ['minion_states soon']],
+  ] as const) {
+    const { counts, said } = await world.examine({ gap });
+    assert.deepEqual([counts.current, counts.unknown, said], [0, IDS.length, problems]);
+  }
+});
+
+test('a master with minions is silent if the store has no recent pillar for it', async () => {
+  await using world = await start();
+  const silent = async (more: Parameters<typeof world.examine>[0]) =>
+    (await world.examine({ silenceHours: 24, afterHours: 25, ...more })).findings
+      .filter(({ check }) => check === 'silent_master')
+      .map(({ about }) => about);
+  assert.deepEqual(await silent({}), []);
+  await noteMinions(world.store, { masters: [{ id: 'east' }, { id: 'empty' }] });
+  assert.deepEqual(await silent({}), ['east']);
+  assert.deepEqual(await silent({ afterHours: 23 }), []);
+  assert.deepEqual(await silent({ silenceHours: 0 }), []);
+  assert.deepEqual(await silent({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
+  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }] });
+  assert.deepEqual(await silent({ afterHours: 23 }), ['east']);
+  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });
+  assert.deepEqual(await silent({ afterHours: 23 }), []);
+});

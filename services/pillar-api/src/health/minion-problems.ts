@@ -1,0 +1,172 @@
+import {
+  clipText,
+  HEALTH_CHECKS,
+  type HealthReport,
+  MINION_FAULTS,
+  type MinionFault,
+  type MinionStateName,
+  plural,
+  quantity,
+} from '@colonnade/contracts';
+import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate-store';
+import { viewTime } from '../estate/view-fields.ts';
+import type { Gap } from '../minions/states/evidence.ts';
+import { noteMinions, readClock } from '../minions/states/record.ts';
+import { shownState } from '../minions/states/view.ts';
+import type { Finding } from './finding.ts';
+import { judgeSilentMasters } from './silent-masters.ts';
+
+export type MinionCounts = NonNullable<HealthReport['minions']>;
+
+/** How many minions are affected, and the first few of them. */
+type Sample = { count: number; rows: readonly MinionStateRow[] };
+
+/** A minion that doesn't ask again within this time is probably off or retired. */
+const FAILED_MS = HEALTH_CHECKS.failed_minions.limits.failedMs;
+const UNREPORTED_MS = HEALTH_CHECKS.minion_states.limits.unreportedMs;
+const SAMPLE_ROWS = 20;
+const MINIONS_NAMED = 5;
+const DETAIL_CHARS = 3000;
+
+/**
+ * Counts the minions in each state, and reports those that failed or were rejected. It reads only indexes and a few rows.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function examineMinions(
+  store: EstateStore,
+  gap: Gap | undefined,
+  silenceMs: number,
+  nowMs = Date.now(),
+): Promise<{ findings: Finding[]; counts: MinionCounts }> {
+  const { incarnation } = await readClock(store);
+  const sample = (filter: StateFilter) => readSample(store, incarnation, filter);
+  const masters = (await store.listMasters()).map(({ id }) => id);
+  const [reports, states, rejected, ...failed] = await Promise.all([
+    store.getMasterReports(incarnation, masters),
+    countStates(store, incarnation, gap !== undefined),
+    sample({ isRejected: true }),
+    ...MINION_FAULTS.map(async (fault) =>
+      judgeFailed(fault, await sample({ fault, sinceMs: nowMs - FAILED_MS })),
+    ),
+  ]);
+  const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
+  // An older merger doesn't report which masters it has answered.
+  const isHeard = gap?.kind !== 'older' || !gap.services.includes('pillar-merger');
+  const silent = isHeard ? await judgeSilentMasters(store, masters, reports, silenceMs, nowMs) : [];
+  return {
+    findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent],
+    counts: { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) },
+  };
+}
+
+async function countStates(store: EstateStore, incarnation: string, hasGap: boolean) {
+  const counts: Record<MinionStateName, number> = {
+    current: 0,
+    behind: 0,
+    failed: 0,
+    rejected: 0,
+    unknown: 0,
+  };
+  const known = (['current', 'behind', 'failed', 'rejected'] as const).filter(
+    (state) => shownState(state, hasGap) === state,
+  );
+  const [all = 0, ...some] = await Promise.all([
+    store.countMinions(),
+    ...known.map((state) => store.countMinionStates(incarnation, { state })),
+  ]);
+  for (const [index, state] of known.entries()) counts[state] = some[index] ?? 0;
+  counts.unknown = Math.max(
+    0,
+    some.reduce((rest, count) => rest - count, all),
+  );
+  return counts;
+}
+
+async function readSample(store: EstateStore, incarnation: string, filter: StateFilter): Promise<Sample> {
+  const found = await store.findMinionStates(incarnation, filter, SAMPLE_ROWS);
+  const minions = await Promise.all(found.map(({ master, id }) => store.getMinion(master, id)));
+  const doubted = found.filter((_, index) => minions[index] === undefined);
+  if (doubted.length > 0) await noteMinions(store, { doubted });
+  const rows = found.filter((row) => !doubted.includes(row));
+  return {
+    rows,
+    count: found.length < SAMPLE_ROWS ? rows.length : await store.countMinionStates(incarnation, filter),
+  };
+}
+
+function judgeRejected(sample: Sample): Finding[] {
+  const { count, rows } = sample;
+  if (rows.length === 0) return [];
+  const title = `${plural(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
+  const named = describe(
+    sample,
+    ({ rejectedGeneration: id }) => `(run "colonnade generation get ${id}" to see why)`,
+    'rejected',
+  );
+  const detail = `The new ones were vetoed or did not compile for ${named}. Fix the cause, then run "colonnade generation run".`;
+  return [{ check: 'rejected', about: 'minions', problem: { urgency: 'now', title, detail } }];
+}
+
+const FAILURES = {
+  data: {
+    finding: { check: 'merges', about: 'minions' },
+    urgency: 'now',
+    title: (minions: string) => `Merges fail for ${minions}`,
+    advice: 'These minions got no pillar. Fix the cause, then refresh their pillars.',
+  },
+  refusal: {
+    finding: { check: 'failed_minions', about: 'refused' },
+    urgency: 'now',
+    title: (minions: string) => `Requests are refused for ${minions}`,
+    advice: 'These minions got no pillar. Fix the cause, then refresh their pillars.',
+  },
+  // An outage that continues is reported as urgent by its own check.
+  passing: {
+    finding: { check: 'failed_minions', about: 'to refresh' },
+    urgency: 'soon',
+    title: (minions: string) => `The last request of ${minions} failed`,
+    advice: 'The cause may have passed, so refresh their pillars: "salt MINION saltutil.refresh_pillar".',
+  },
+} as const satisfies Record<MinionFault, object>;
+
+function judgeFailed(fault: MinionFault, sample: Sample): Finding[] {
+  if (sample.rows.length === 0) return [];
+  const { finding, urgency, title, advice } = FAILURES[fault];
+  const named = describe(
+    sample,
+    ({ pillarenv, reason = '' }) =>
+      `${pillarenv === undefined ? '' : `(pillarenv ${pillarenv})`}: ${reason.replace(/\.$/u, '')}`,
+    'failed',
+  );
+  const detail = `${named}. ${advice}`;
+  return [{ ...finding, problem: { urgency, title: title(quantity(sample.count, 'minion')), detail } }];
+}
+
+/** Names the minions of a sample, grouped by their cause. */
+function describe({ rows, count }: Sample, causeOf: (row: MinionStateRow) => string, state: MinionStateName) {
+  const causes = Array.from(Map.groupBy(rows.slice(0, MINIONS_NAMED), causeOf), ([cause, some]) => {
+    const names = some.map(({ master, id }) => `${master}/${id}`).join(', ');
+    return cause.startsWith(':') ? names + cause : `${names} ${cause}`;
+  });
+  const states = state === 'failed' ? state : 'rejected,failed';
+  const more = `; and ${count - MINIONS_NAMED} more, which "colonnade minion list --state ${states}" lists`;
+  return clipText(causes.join('; '), DETAIL_CHARS) + (count > MINIONS_NAMED ? more : '');
+}
+
+/** Other checks report a hook-runner that is down and a generation that failed. */
+function judgeGap(gap: Gap | undefined): Finding[] {
+  const detail = explainGap(gap);
+  if (detail === undefined) return [];
+  const problem = { urgency: 'soon', title: 'The states of minions are unknown', detail } as const;
+  return [{ check: 'minion_states', about: 'minions', problem }];
+}
+
+function explainGap(gap: Gap | undefined): string | undefined {
+  if (gap?.kind === 'older')
+    return `An earlier release of ${gap.services.join(' and ')} is running, which doesn't report them. Finish the upgrade.`;
+  if (gap?.kind === 'overdue')
+    return `Changes have waited ${Math.round(gap.forMs / 1000)} s for a generation. Check hook-runner's log.`;
+  if (gap?.kind === 'unreported' && gap.forMs > UNREPORTED_MS)
+    return `hook-runner's reports don't reach pillar-api. Check that NATS has loaded this release's colonnade.conf, then run "colonnade generation run".`;
+  return undefined;
+}

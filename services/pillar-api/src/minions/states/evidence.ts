@@ -1,0 +1,105 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  HEALTH_CHECKS,
+  hooksGenerate,
+  hooksGenerations,
+  hooksProgress,
+  startCall,
+} from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import { noteMinions, readClock } from './record.ts';
+
+/**
+ * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
+ * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
+ * generation that doesn't come. `unreported`: a generation's report is missing.
+ */
+export type Gap =
+  | { kind: 'older'; services: readonly string[] }
+  | { kind: 'absent' | 'failed' }
+  | { kind: 'overdue' | 'unreported'; forMs: number };
+
+/** Watches whether the stored states of minions can be trusted. */
+export type StateEvidence = {
+  /** Returns the result of the last `look`. */
+  gap(): Gap | undefined;
+  /** @throws ColonnadeError `unavailable` */
+  look(): Promise<void>;
+};
+
+type Parts = { store: EstateStore; bus: Pick<Bus, 'listServices' | 'request'>; nowMs?: () => number };
+
+const REPORTERS = ['pillar-merger', 'hook-runner'];
+const BUDGET_MS = 5000;
+/** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
+const ASK_AGAIN_MS = 600_000;
+
+export function watchEvidence({ store, bus, nowMs = () => performance.now() }: Parts): StateEvidence {
+  let gap: Gap | undefined = { kind: 'absent' };
+  /** Since when changes have waited while no generation ran, and the last generation at that time. */
+  let waiting: { last: string | null; sinceMs: number } | undefined;
+  let unreported: { sinceMs: number; askedMs?: number } | undefined;
+
+  async function findGap(): Promise<Gap | undefined> {
+    // A process that was too slow to describe itself seems to have no abilities.
+    const older = (await bus.listServices()).filter(
+      ({ name, description, abilities }) =>
+        REPORTERS.includes(name) && description !== '' && !abilities.includes('outcomes'),
+    );
+    if (older.length > 0)
+      return { kind: 'older', services: [...new Set(older.map(({ name }) => name))].sort() };
+    const incarnation = await noteNewMasters(store);
+    const call = startCall(BUDGET_MS);
+    const { running, is_due: isDue, last: lastId } = await bus.request(hooksProgress, {}, call);
+    if (!isDue || running !== null) waiting = undefined;
+    else if (waiting?.last !== lastId) waiting = { last: lastId, sinceMs: nowMs() };
+    const waitedMs = nowMs() - (waiting?.sinceMs ?? nowMs());
+    const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
+    if (last?.status === 'failed' && last.failed_count === 0) return { kind: 'failed' };
+    if (waitedMs > HEALTH_CHECKS.minion_states.limits.overdueMs) return { kind: 'overdue', forMs: waitedMs };
+    // A generation reports before it ends, so read the report second.
+    const reported = (await store.getReportedGeneration(incarnation)) ?? '';
+    if (last !== undefined && reported < last.id) return await askForAll(running !== null);
+    unreported = undefined;
+    return undefined;
+  }
+
+  async function askForAll(isRunning: boolean): Promise<Gap> {
+    unreported ??= { sinceMs: nowMs() };
+    const { sinceMs, askedMs = Number.NEGATIVE_INFINITY } = unreported;
+    // The running generation may be the one that was asked for, and can take minutes in a large estate.
+    if (isRunning) return { kind: 'unreported', forMs: 0 };
+    if (nowMs() - askedMs > ASK_AGAIN_MS) {
+      const call = { ...startCall(BUDGET_MS), user: "pillar-api, to learn every minion's state" };
+      await bus.request(hooksGenerate, { all: false }, call);
+      unreported = { sinceMs, askedMs: nowMs() };
+    }
+    return { kind: 'unreported', forMs: nowMs() - sinceMs };
+  }
+
+  return {
+    gap: () => gap,
+    async look() {
+      try {
+        gap = await findGap();
+      } catch (thrown) {
+        gap = { kind: 'absent' };
+        if (!(thrown instanceof ColonnadeError && thrown.retryable)) throw thrown;
+      }
+    },
+  };
+}
+
+/**
+ * Starts the silence timer of each master that has none.
+ * @returns the estate's incarnation
+ */
+async function noteNewMasters(store: EstateStore): Promise<string> {
+  const { incarnation } = await readClock(store);
+  const ids = (await store.listMasters()).map(({ id }) => id);
+  const reports = await store.getMasterReports(incarnation, ids);
+  const masters = ids.filter((_, index) => reports[index] === undefined).map((id) => ({ id }));
+  if (masters.length > 0) await noteMinions(store, { masters });
+  return incarnation;
+}

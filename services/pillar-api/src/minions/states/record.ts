@@ -1,0 +1,69 @@
+import { type Route, route } from '@colonnade/bus';
+import { clipText, estateNoteOutcomes, estateNoteVerdicts, zMinionPath } from '@colonnade/contracts';
+import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
+import { requireSender } from '../../auth/rights.ts';
+import type { Refusal } from '../../http/refusal.ts';
+
+const REASON_CHARS = 2048;
+
+/** Returns the estate's clock as it is now, whichever process wrote last. */
+export async function readClock(store: Pick<EstateStore, 'snapshot'>) {
+  const nothing = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+  const { incarnation, tick } = (await store.snapshot(nothing)).clock;
+  return { incarnation, tick };
+}
+
+/** @throws ColonnadeError `unavailable` */
+export async function noteMinions(
+  store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
+  notes: Omit<MinionNotes, 'clock' | 'nowMs'>,
+): Promise<void> {
+  await store.noteMinions({ ...notes, clock: await readClock(store), nowMs: Date.now() });
+}
+
+/** The bus endpoints on which mergers and hook-runner report about minions. */
+export function reportRoutes(store: EstateStore): readonly Route[] {
+  return [
+    route(estateNoteOutcomes, async ({ outcomes, served }) => {
+      const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
+      await noteMinions(store, { outcomes, masters });
+      return {};
+    }),
+    route(estateNoteVerdicts, async ({ generation: id, verdicts, end }) => {
+      await noteMinions(store, { generation: { id, verdicts, end } });
+      return {};
+    }),
+  ];
+}
+
+/**
+ * Records a refused inventory as a failed request, because the master then fails the pillar without asking a merger.
+ * Only a sender who may send this minion's inventory can affect its state.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function noteRefusedInventory(
+  store: Pick<EstateStore, 'getMinion' | 'snapshot' | 'noteMinions'>,
+  { principal, error, body }: Refusal,
+) {
+  const at_ms = Date.now();
+  const minion = readMinion(body);
+  if (minion === undefined) return;
+  const { master, id } = minion;
+  const isAllowed = await requireSender(principal, master, id).then(
+    () => true,
+    () => false,
+  );
+  if (!isAllowed || (await store.getMinion(master, id)) === undefined) return;
+  const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, REASON_CHARS);
+  const fault = error.retryable ? 'passing' : 'refusal';
+  await noteMinions(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });
+}
+
+function readMinion(body: string): { master: string; id: string } | undefined {
+  try {
+    const { master, minion_id: id } = JSON.parse(body);
+    return zMinionPath.parse({ master, id });
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ColonnadeError, LIMITS, type MinionOutcome } from '@colonnade/contracts';
+import { kmsError } from './open-secrets.ts';
+import { createOutcomes, type Ended } from './outcomes.ts';
+
+function start() {
+  const world = { nowMs: 1000, dropped: 0, waitingMs: 0, isDown: false, whileSending() {} };
+  const sent: MinionOutcome[] = [];
+  const masters: string[] = [];
+  const outcomes = createOutcomes({
+    async ask(report) {
+      if (world.isDown) throw new ColonnadeError('unavailable', 'no pillar-api');
+      world.whileSending();
+      sent.push(...report.outcomes);
+      masters.push(...report.served.map(({ master }) => master));
+    },
+    onDropped: () => void world.dropped++,
+    onWaiting: (ageMs) => void Object.assign(world, { waitingMs: ageMs }),
+    nowMs: () => world.nowMs,
+  });
+  const request = { master: 'm1', pillarenv: 'auto', durationMs: 1 };
+  const note = (minionId: string, more: Partial<Ended> = {}) =>
+    outcomes.note({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...more });
+  const take = () => sent.splice(0).map((one) => `${one.id} ${'fault' in one ? one.fault : one.clock}`);
+  return { world, outcomes, note, take, masters };
+}
+
+test("each minion's newest outcome is sent once, with the kind of its failure", async () => {
+  const { outcomes, note, take, masters } = start();
+  const fail = (id: string, error: ColonnadeError) =>
+    note(id, { code: 'internal', error, answer: undefined });
+  fail('fixed', new ColonnadeError('value_invalid', ''));
+  note('fixed');
+  fail('reference', new ColonnadeError('value_invalid', ''));
+  fail('secret', kmsError(new ColonnadeError('decrypt_failed', '')));
+  fail('large', new ColonnadeError('too_large', ''));
+  fail('outage', kmsError(new ColonnadeError('unavailable', '')));
+  fail('denied', new ColonnadeError('forbidden', ''));
+  note('late', { code: 'late' });
+  note('lost', { code: 'lost', error: new ColonnadeError('redis_unavailable', '') });
+  note('task', { master: 'm2', pillarenv: 'task:a,task:b' });
+  await outcomes.sendIfDue();
+  await outcomes.sendIfDue();
+  assert.deepEqual(take(), [
+    ...['fixed 7', 'reference data', 'secret data', 'large data'],
+    ...['outage passing', 'denied refusal', 'late passing', 'lost passing'],
+  ]);
+  assert.deepEqual(masters, ['m1', 'm2']);
+});
+
+test('outcomes wait for pillar-api, and one that is replaced while it is sent is not forgotten', async () => {
+  const { world, outcomes, note, take } = start();
+  note('web');
+  Object.assign(world, { isDown: true, nowMs: 9000 });
+  await assert.rejects(outcomes.sendIfDue(), { code: 'unavailable' });
+  assert.equal(world.waitingMs, 8000);
+  Object.assign(world, { isDown: false, whileSending: () => note('web', { answer: { clock: 8 } }) });
+  await outcomes.sendIfDue();
+  await outcomes.sendIfDue();
+  assert.deepEqual(take(), ['web 7', 'web 8']);
+});
+
+test('a busy merger postpones its report, but not for long', async () => {
+  const { world, outcomes, note, take } = start();
+  const round = async () => {
+    for (let i = 0; i < 2000; i++) note(`web-${i}`);
+    await outcomes.sendIfDue();
+    return take().length;
+  };
+  assert.equal(await round(), 0);
+  world.nowMs += 30_000;
+  assert.equal(await round(), 2000);
+});
+
+test('refused IDs take no room, and outcomes beyond the limit are counted as dropped', async () => {
+  const { world, outcomes, note, take } = start();
+  for (let i = 0; i < 100_000; i++) note(`stranger-${i}`, { code: 'unknown_minion', answer: undefined });
+  for (let i = 0; i < LIMITS.unsentOutcomes + 3; i++) note(`web-${i}`);
+  note('web-0');
+  await outcomes.sendIfDue();
+  assert.deepEqual([take().length, world.dropped], [LIMITS.unsentOutcomes, 3]);
+});

@@ -1,0 +1,242 @@
+import assert from 'node:assert/strict';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { after, test } from 'node:test';
+import { connectBus } from '@colonnade/bus';
+import { estateNoteOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
+import { startService } from '@colonnade/embedded';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { runInProcess } from '../../packages/cli/test/in-process.ts';
+import { ANY, ask, createToken, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { areGenerationsIdle } from '../e2e/generations-idle.ts';
+import { watchHealth } from '../support/health.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { installRelease, RELEASES } from '../upgrade/release.ts';
+
+const PATIENT = { limitMs: 120_000, everyMs: 250 };
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const world = owned.use(await stackForTests({ syncAlways: true, env: { GENERATION_DEBOUNCE_MS: '50' } }));
+const { stack } = world;
+const admin = { token: stack.secrets.adminToken, url: stack.api.url };
+const estate = writeEstate(world.api);
+const bridge = world.bridge(await world.addMaster('lab'));
+const { lines, untilNamed } = watchHealth(admin.url, admin.token);
+
+const until = (what: string, holds: () => Promise<unknown>) =>
+  waitFor(what, () => holds().then(() => true), PATIENT);
+const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+const untilIdle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api), PATIENT);
+const readHealth = async () => (await ok(admin, 'GET /health')) as unknown as HealthReport;
+const refresh = (minionId: string) =>
+  until(`a pillar for ${minionId}`, async () =>
+    assert.ok((await bridge.ask({ minionId, pillarenv: 'auto' })).ok),
+  );
+
+/** Waits until exactly these minions are in a state other than `current`. */
+const untilStates = (wanted: Record<string, string>) =>
+  until(JSON.stringify(wanted), async () => {
+    const items = (await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items as Row[];
+    assert.deepEqual(Object.fromEntries(items.map(({ id, state }) => [id, state])), wanted);
+  });
+
+/** Refreshes the minions as Salt would after a generation, until all are current. */
+const untilCurrent = (...minions: string[]) =>
+  until('all minions to be current', async () => {
+    for (const id of minions) await refresh(id);
+    assert.ok(await areGenerationsIdle(world.api));
+    assert.deepEqual((await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items, []);
+  });
+
+async function run(line: string): Promise<string> {
+  const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
+  const { code, stdout, stderr } = await runInProcess(line.split(' '), { env, cwd: stack.dir });
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+test("only a changed collection's members fall behind, and each is current after its refresh", async () => {
+  await estate.collection('web');
+  await estate.minion('lab', 'db-1', []);
+  for (const id of ['web-1', 'web-2']) await estate.minion('lab', id, ['web']);
+  await untilStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
+  assert.equal((await readHealth()).minions?.last_served_at, null);
+  await waitFor('a generation', async () => (await run('generation run --wait')) !== '', PATIENT);
+  await untilCurrent('db-1', 'web-1', 'web-2');
+
+  await estate.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'port', 80n);
+  await untilStates({ 'web-1': 'behind', 'web-2': 'behind' });
+  await until('the counts', async () =>
+    assert.match(await run('health'), /^problems +0\n.*\nminions +1 current, 2 behind\n/su),
+  );
+  await until('two pages', async () => {
+    const first = await ok(admin, 'GET /masters/lab/minions?state=behind&limit=1');
+    const second = await ok(
+      admin,
+      `GET /masters/lab/minions?state=behind&limit=1&cursor=${first.next_cursor}`,
+    );
+    const ids = [first, second].flatMap(({ items }) => (items as Row[]).map(({ id }) => id));
+    assert.deepEqual([ids, second.next_cursor], [['web-1', 'web-2'], null]);
+  });
+  await refresh('web-1');
+  await untilStates({ 'web-2': 'behind' });
+  await until('the list', async () =>
+    assert.match(
+      await run('minion list --state behind,failed'),
+      /^MASTER.*\nlab +web-2 .* behind .* lacks generation 20\S+\n$/u,
+    ),
+  );
+  await refresh('web-2');
+  await untilStates({});
+  assert.equal((await ask(admin, 'GET /minions?state=late')).status, 422);
+});
+
+test('a vetoed minion is named until it is accepted, despite other changes and a restart of everything', async () => {
+  await run('master set lab --serve generation');
+  const hook = path.join(stack.hooksDir, 'policy-generation-node-ready', '10-veto');
+  await mkdir(path.dirname(hook), { recursive: true });
+  await writeFile(hook, '#!/bin/sh\n[ "$RUDDER_NODE_ID" != db-7 ] || exit 3\n', { mode: 0o755 });
+  await estate.minion('lab', 'db-7', []);
+  const named = /One minion keeps its old policies\..* lab\/db-7 /u;
+  await untilNamed('rejected', named);
+  await estate.pillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'lab' }, 'own', 1n);
+  await untilGone(/The last generation failed|The hook 10-veto/u);
+  assert.match(await lines(), named);
+
+  const all = [stack.nats, stack.kms, stack.sink, stack.api, stack.hooks, ...stack.mergers];
+  for (const part of all) await part.kill('SIGKILL');
+  await stack.nats.restart();
+  await Promise.all(all.slice(1).map((part) => part.restart()));
+  await untilNamed('rejected', named);
+  assert.notEqual((await readHealth()).minions?.last_served_at, null);
+  assert.match(await run('minion get lab db-7'), /\nstate +rejected\n/u);
+
+  await rm(hook);
+  await until('a generation', () => ok(admin, 'POST /generations'));
+  await untilGone(/db-7/u);
+  await untilCurrent('db-1', 'db-7', 'web-1', 'web-2');
+  await run('master set lab --serve live');
+});
+
+test('a held inventory fails its minion, with the cause, until its next request succeeds', async () => {
+  const inventory = (name: string) => ({ master: 'lab', minion_id: 'web-1', os: { name } });
+  const { token } = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab' });
+  const sender = { ...admin, token };
+  await estate.collection('bsd');
+  await ok(
+    admin,
+    'PUT /collections/bsd/rule',
+    { all: [{ field: 'os.name', op: 'eq', value: 'FreeBSD' }] },
+    ANY,
+  );
+  await ok(sender, 'POST /inventories', inventory('Debian'));
+  await createToken(admin, 'lead', 'viewer');
+  const viewer = await createToken(admin, 'viewer', 'viewer');
+  await ok(admin, 'PUT /review', { enabled: true }, ANY);
+  await ok(admin, 'PUT /protections/prod', { collection: 'web', approvers: ['lead'] }, NEW);
+  await untilCurrent('db-1', 'db-7', 'web-1', 'web-2');
+
+  assert.equal(
+    (await ask(viewer, 'POST /inventories', { ...inventory('x'), minion_id: 'db-1' })).status,
+    403,
+  );
+  const { status, detail } = await ask(sender, 'POST /inventories', inventory('FreeBSD'));
+  assert.equal(status, 409);
+  await untilStates({ 'web-1': 'failed' });
+  await untilNamed(
+    'failed_minions',
+    /Requests are refused for 1 minion\. lab\/web-1: .*colonnade protection trust prod sender:inventories/u,
+  );
+  const { error } = await ok(admin, 'GET /masters/lab/minions/web-1');
+  assert.deepEqual(error, { code: 'conflict', message: `its inventory was refused: ${detail}` });
+  await untilCurrent('web-1');
+  await untilGone(/web-1/u);
+});
+
+test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion loses its row', async () => {
+  const logger = { info() {}, warn() {}, error() {} };
+  const nkeySeed = stack.secrets.busNkeys['pillar-merger'].seed;
+  await using bus = await connectBus({
+    servers: stack.nats.url,
+    user: 'pillar-merger',
+    nkeySeed,
+    name: 'test',
+    logger,
+  });
+  const refused = {
+    master: 'lab',
+    at_ms: Date.now(),
+    fault: 'refusal',
+    code: 'unauthorized',
+    reason: '',
+  } as const;
+  for (let at = 0; at < 100_000; at += LIMITS.pageRows) {
+    const outcomes = Array.from({ length: LIMITS.pageRows }, (_, i) => ({
+      ...refused,
+      id: `stranger-${at + i}`,
+    }));
+    await bus.request(estateNoteOutcomes, { outcomes, served: [] }, startCall(60_000));
+  }
+  await ok(admin, 'DELETE /masters/lab/minions/db-7', undefined, ANY);
+  using db = new DatabaseSync(stack.storePath, { readOnly: true });
+  const ids = db
+    .prepare('SELECT id FROM minion_states')
+    .all()
+    .map(({ id }) => id);
+  assert.deepEqual(ids, ['db-1', 'web-1', 'web-2']);
+});
+
+test('while a 0.4.0 merger runs, states are unknown and merges keep working', async () => {
+  await untilIdle();
+  const { secrets } = stack;
+  const older = owned.use(
+    await startService({
+      name: 'pillar-merger',
+      main: path.join(await installRelease(RELEASES['0.4']), 'services/pillar-merger/src/main.ts'),
+      portVariable: 'OPS_PORT',
+      logFile: path.join(stack.dir, 'logs', 'older-merger.log'),
+      env: {
+        NATS_URL: stack.nats.url,
+        NATS_NKEY_SEED: secrets.busNkeys['pillar-merger'].seed,
+        STORE_PATH: stack.storePath,
+        REDIS_URL: stack.redis.url,
+        REDIS_USER: 'pillar-merger',
+        REDIS_PASSWORD_FILE: secrets.redisMergerPasswordFile,
+        OPS_HOST: '127.0.0.1',
+      },
+    }),
+  );
+  await untilNamed(
+    'minion_states',
+    /The states of minions are unknown\. An earlier release of pillar-merger/u,
+  );
+  await untilStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
+  await until('the older merger to answer', async () => {
+    await refresh('web-1');
+    assert.match(
+      await (await fetch(`${older.url}/metrics`)).text(),
+      /^colonnade_merger_requests_total\{.*"ok".*\} [1-9]/mu,
+    );
+  });
+  await older.kill('SIGTERM');
+  await untilCurrent('db-1', 'web-1', 'web-2');
+  await untilGone(/states of minions/u);
+});
+
+test('after a restore, the old states are ignored and every minion is compiled again', async () => {
+  await stack.api.kill('SIGTERM');
+  const restored = await openSqliteStore({ path: stack.storePath, newIncarnation: true });
+  await restored[Symbol.asyncDispose]();
+  await stack.api.restart();
+  assert.equal((await readHealth()).minions?.last_served_at, null);
+  await refresh('db-1');
+  await untilStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
+  const [last] = (await ok(admin, 'GET /generations?limit=1')).items as Row[];
+  assert.match(
+    String((await ok(admin, `GET /generations/${last?.id}`)).causes),
+    /to learn every minion's state/u,
+  );
+});
