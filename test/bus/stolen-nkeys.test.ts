@@ -78,6 +78,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'kms.jwks',
       'estate.register-minion',
       'estate.generate',
+      'estate.note-outcomes',
       'policies.accepted',
     ],
   },
@@ -94,7 +95,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   },
   'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
   'hook-runner': {
-    asks: ['merger.compile', 'merger.refresh', 'estate.list-touched', 'estate.totals'],
+    asks: ['merger.compile', 'merger.refresh', 'estate.list-touched', 'estate.totals', 'estate.note-verdicts'],
     events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],

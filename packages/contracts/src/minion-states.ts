@@ -14,13 +14,15 @@ export type MinionStateName = (typeof MINION_STATES)[number];
 export const MINION_FAULTS = ['data', 'refusal', 'passing'] as const;
 export type MinionFault = (typeof MINION_FAULTS)[number];
 
+/** Callers must not be able to fill the store. */
+const zText = z.string().max(512);
 const minion = { master: z.string(), id: z.string() };
-const request = { ...minion, at_ms: int(), pillarenv: z.string().optional() };
+const request = { ...minion, at_ms: int(), pillarenv: zText.optional() };
 
 /** How a minion's request ended. `generation` is set if the pillar came from one. */
 const zMinionOutcome = z.union([
-  z.object({ ...request, clock: int(), generation: z.string().optional() }),
-  z.object({ ...request, fault: z.enum(MINION_FAULTS), code: z.string(), reason: z.string() }),
+  z.object({ ...request, clock: int(), generation: zText.optional() }),
+  z.object({ ...request, fault: z.enum(MINION_FAULTS), code: zText, reason: zText }),
 ]);
 export type MinionOutcome = z.infer<typeof zMinionOutcome>;
 
@@ -40,9 +42,9 @@ export const estateNoteOutcomes = defineEndpoint({
 const zMinionVerdict = z.object({
   ...minion,
   /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
-  compiled: z.object({ digest: z.string(), clock: int() }).optional(),
+  compiled: z.object({ digest: zText, clock: int() }).optional(),
   /** If its master serves generations: the one that it is now served from. */
-  accepted: z.string().optional(),
+  accepted: zText.optional(),
   is_rejected: z.boolean(),
 });
 export type MinionVerdict = z.infer<typeof zMinionVerdict>;
@@ -53,7 +55,7 @@ export const estateNoteVerdicts = defineEndpoint({
   server: 'pillar-api',
   callers: ['hook-runner'],
   request: z.object({
-    generation: z.string(),
+    generation: zText,
     verdicts: z.array(zMinionVerdict).max(LIMITS.pageRows),
     /**
      * Sent with the last part. `follows` is the previous generation, whose report this one builds on. It is absent if
