@@ -95,7 +95,13 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   },
   'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
   'hook-runner': {
-    asks: ['merger.compile', 'merger.refresh', 'estate.list-touched', 'estate.totals', 'estate.note-verdicts'],
+    asks: [
+      'merger.compile',
+      'merger.refresh',
+      'estate.list-touched',
+      'estate.totals',
+      'estate.note-verdicts',
+    ],
     events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],

@@ -217,6 +217,11 @@ test('a reference into a whole secret that only a merge can detect as broken, un
   assert.doesNotMatch(await lines(), /hunter2|References are broken/u);
   await admin(`PUT /pillars/${pid}/outline`, { outline: { login: { '!secret-ref': 'db:password' } } }, ANY);
   await untilGone(/Merges fail/u);
+  await untilNamed('failed_minions', /The last request of 1 minion failed\. refs\/web-1/u);
+  await until('the failure to clear', async () => {
+    await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    assert.doesNotMatch(await lines(), /refs\/web-1/u);
+  });
 });
 
 test('a master that is forgotten while the bridge key is rotated, until it gets the new key', async () => {

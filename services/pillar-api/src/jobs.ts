@@ -188,8 +188,8 @@ export function pillarApiJobs(parts: JobParts) {
     // Looks again sooner while the states of minions are unknown, as they are at startup.
     watchMinionReports: {
       everyMs: 10_000,
-      async run() {
-        await parts.evidence.look();
+      async run({ signal }) {
+        await parts.evidence.look(signal);
         return parts.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
       },
       logFailure: (error) => events.jobFailed('watchMinionReports', error),

@@ -64,7 +64,7 @@ export function mergerJobs({ bridge, members, estate, masters, refusals, outcome
       everyMs: SEND_EVERY_MS,
       waitsFirst: true,
       run: outcomes.sendIfDue,
-      finish: () => outcomes.send(1000).catch((error) => telemetry.jobFailed('reportOutcomes', error)),
+      finish: () => outcomes.send(1000),
       logFailure: (error) => telemetry.jobFailed('reportOutcomes', error),
     },
     recordRefusals: {

@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import type { Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
@@ -24,8 +25,8 @@ export type Gap =
 export type StateEvidence = {
   /** Returns the result of the last `look`. */
   gap(): Gap | undefined;
-  /** @throws ColonnadeError `unavailable` */
-  look(): Promise<void>;
+  /** Listing the services takes a second, so this returns early if `signal` is aborted. An outage counts as a gap. */
+  look(signal: AbortSignal): Promise<void>;
 };
 
 type Parts = { store: EstateStore; bus: Pick<Bus, 'listServices' | 'request'>; nowMs?: () => number };
@@ -80,9 +81,11 @@ export function watchEvidence({ store, bus, nowMs = () => performance.now() }: P
 
   return {
     gap: () => gap,
-    async look() {
+    async look(signal) {
+      const stopped = Promise.withResolvers<Gap>();
+      using _listener = addAbortListener(signal, () => stopped.resolve({ kind: 'absent' }));
       try {
-        gap = await findGap();
+        gap = await Promise.race([findGap(), stopped.promise]);
       } catch (thrown) {
         gap = { kind: 'absent' };
         if (!(thrown instanceof ColonnadeError && thrown.retryable)) throw thrown;

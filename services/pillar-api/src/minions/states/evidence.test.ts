@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError, hooksGenerate, hooksProgress } from '@colonnade/contracts';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../../test/support/temp.ts';
+import { watchEvidence } from './evidence.ts';
+import { noteMinions } from './record.ts';
+
+test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
+  await using dir = await tempDir('evidence');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const runner = { nowMs: 0, asked: 0, isDown: false, isDue: false, status: 'finished' };
+  const request = async (endpoint: unknown) => {
+    if (runner.isDown) throw new ColonnadeError('unavailable', 'hook-runner does not answer');
+    if (endpoint === hooksGenerate) runner.asked += 1;
+    if (endpoint === hooksProgress) return { running: null, is_due: runner.isDue, last: 'g1' };
+    return { generations: [{ id: 'g1', status: runner.status, failed_count: 0 }] };
+  };
+  const bus = { listServices: async () => [], request } as unknown as Bus;
+  const evidence = watchEvidence({ store, bus, nowMs: () => runner.nowMs });
+  const look = async (change: Partial<typeof runner>) => {
+    Object.assign(runner, change);
+    await evidence.look(new AbortController().signal);
+    return evidence.gap()?.kind;
+  };
+
+  assert.deepEqual(
+    [await look({}), await look({ nowMs: 5000 }), runner.asked],
+    ['unreported', 'unreported', 1],
+  );
+  await noteMinions(store, { generation: { id: 'g1', verdicts: [], end: {} } });
+  assert.equal(await look({ isDue: true }), undefined);
+  assert.equal(await look({ nowMs: 200_000 }), 'overdue');
+  assert.equal(await look({ isDue: false }), undefined);
+  assert.equal(await look({ status: 'failed' }), 'failed');
+  assert.equal(await look({ isDown: true }), 'absent');
+});
