@@ -1,6 +1,12 @@
 import type { Answer } from '@colonnade/api-client';
 import { tellAction } from '@colonnade/api-client/audit-sentences';
-import { AUDIT_KINDS, describeProblem, MINION_STATES, OPTIONAL_SERVICES, quantity } from '@colonnade/contracts';
+import {
+  AUDIT_KINDS,
+  describeProblem,
+  MINION_STATES,
+  OPTIONAL_SERVICES,
+  quantity,
+} from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
