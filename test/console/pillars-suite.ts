@@ -387,6 +387,8 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
       await tab.sees('Everything is working');
+      for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
+        await ask('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
 
     test('a narrow role starts at its collections, and gets only buttons that work', async () => {

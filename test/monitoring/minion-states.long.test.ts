@@ -227,10 +227,11 @@ test('while a 0.4.0 merger runs, states are unknown and merges keep working', as
 });
 
 test('after a restore, the old states are ignored and every minion is compiled again', async () => {
-  await stack.api.kill('SIGTERM');
+  const stopped = [...stack.mergers, stack.api];
+  for (const service of stopped) await service.kill('SIGTERM');
   const restored = await openSqliteStore({ path: stack.storePath, newIncarnation: true });
   await restored[Symbol.asyncDispose]();
-  await stack.api.restart();
+  for (const service of stopped.toReversed()) await service.restart();
   assert.equal((await readHealth()).minions?.last_served_at, null);
   await refresh('db-1');
   await untilStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
