@@ -285,7 +285,12 @@ export async function openScene(
       if (now !== undefined && now.clock !== known.at(-1)?.clock) known.push(now);
     }
     clocks.add(Math.max(...[...versions.values()].flat().map(({ clock }) => clock)));
-    state = { pillars, minions: (await ask('GET', `/minions?search=${prefix}`)).items as Minion[] };
+    const listed = (await ask('GET', `/minions?search=${prefix}`)).items as Minion[];
+    // Leave out each minion's state, which changes without a write. The clock changes with any of its other fields.
+    state = {
+      pillars,
+      minions: listed.map(({ master, id, collections, clock }) => ({ master, id, collections, clock })),
+    };
     return state;
   }
 
