@@ -43,8 +43,8 @@ test('files with simulated hosts run alone, and earlier failures come last', asy
     [name('i')]: "import './deploy/hosts.ts';",
     [RESULTS_FILE]: line('a', { outcome: 'failed' }),
   });
-  assert.deepEqual(await batchesOf(tree.root), ['h', 'i', 'abc']);
-  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['h', 'i', 'bc', 'a']);
+  assert.deepEqual(await batchesOf(tree.root), ['abc', 'h', 'i']);
+  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['bc', 'h', 'i', 'a']);
 });
 
 test('when results are concatenated, the latest one for a file counts', () => {

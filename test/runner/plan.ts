@@ -3,11 +3,11 @@ import { digestChanges, readCommittedResults, readVersion } from './checkout.ts'
 import { readModules } from './modules.ts';
 import type { RunOptions, Shard, Suite } from './options.ts';
 import { findObjection, keyOf, type Result, type Results, readResults, suiteOf } from './results.ts';
-import { longestFirst } from './schedule.ts';
+import { type Forecast, longestFirst } from './schedule.ts';
 import { selectFiles } from './select-files.ts';
 
 /** The files of a batch run side by side. */
-export type Plan = { batches: string[][]; alreadyPassed: number; secondsOf: (file: string) => number };
+export type Plan = Omit<Forecast, 'waitsForBuild'> & { batches: string[][]; alreadyPassed: number };
 
 const USUAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
 
@@ -18,16 +18,23 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const results = await readResults(root);
   const resultOf = (file: string) => results.get(keyOf(file, suite));
   const modules = readModules(root);
-  const simulatesHosts = (file: string) =>
-    suiteOf(file, suite) !== 'everyday' && modules.loadedBy([file]).includes('test/deploy/hosts.ts');
-  const hostFiles = new Set(selected.filter(simulatesHosts));
+  const slow = selected.filter((file) => suiteOf(file, suite) !== 'everyday');
+  const usersOf = (helper: string) =>
+    new Set(slow.filter((file) => modules.loadedBy([file]).includes(helper)));
+  const hostFiles = usersOf('test/deploy/hosts.ts');
+  const clusterFiles = usersOf('test/faults/cluster/cluster.ts');
+  // Without a result, guess by what the file starts. The files in test/ tend to run the whole system.
+  const guess = (file: string) => {
+    const usual = USUAL_SECONDS[suiteOf(file, suite)];
+    if (hostFiles.has(file)) return 20 * usual;
+    if (clusterFiles.has(file) || file.includes('.kube.')) return 5 * usual;
+    return file.startsWith('test/') ? 2 * usual : usual;
+  };
 
   // A failed or skipped file may have ended early, so only a pass says how long a file takes.
   const forecast = (known: Results) => (file: string) => {
     const result = known.get(keyOf(file, suite));
-    if (result?.outcome === 'passed') return result.seconds;
-    const isCluster = hostFiles.has(file) || file.includes('.kube.');
-    return USUAL_SECONDS[suiteOf(file, suite)] * (isCluster ? 5 : 1) * (file.startsWith('test/') ? 2 : 1);
+    return result?.outcome === 'passed' ? result.seconds : guess(file);
   };
   const mine =
     shard.count > 1 ? takeShard(selected, shard, forecast(await readCommittedResults(root))) : selected;
@@ -42,11 +49,12 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   }
 
   const secondsOf = forecast(results);
-  // Simulated hosts use the whole machine, and the soak run holds them to real time limits.
+  // Simulated hosts use the whole machine, and the soak run holds them to real time limits. They come after
+  // the other files, when every build has ended.
   const runsAlone = (file: string) => suite === 'soak' && hostFiles.has(file);
   const toBatches = (some: string[]) => [
-    ...longestFirst(some.filter(runsAlone), secondsOf).map((file) => [file]),
     some.filter((file) => !runsAlone(file)),
+    ...longestFirst(some.filter(runsAlone), secondsOf).map((file) => [file]),
   ];
   // Files that didn't pass come last, or else they could use up the budget of every attempt to continue.
   const isRetry = (file: string) => (resume || missing) && (resultOf(file)?.outcome ?? 'passed') !== 'passed';
@@ -55,11 +63,12 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
     batches: batches.filter((batch) => batch.length > 0),
     alreadyPassed: mine.length - files.length,
     secondsOf,
+    simulatesHosts: (file) => hostFiles.has(file),
   };
 }
 
 /** Deals the files out, longest first, each to the shard that has the least work so far. */
-export function takeShard(
+function takeShard(
   files: readonly string[],
   { index, count }: Shard,
   secondsOf: Plan['secondsOf'],

@@ -36,12 +36,12 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   if (process.argv.includes('--help')) return void process.stdout.write(usage);
   countOnExit();
   const start = Date.now();
-  const { options, seed, batches, alreadyPassed, secondsOf } = await readCommandLine(root).catch(
-    (error: Error) => {
-      console.error(error.message);
-      process.exit(1);
-    },
-  );
+  const { options, seed, batches, alreadyPassed, secondsOf, simulatesHosts } = await readCommandLine(
+    root,
+  ).catch((error: Error) => {
+    console.error(error.message);
+    process.exit(1);
+  });
   const files = batches.flat();
   if (alreadyPassed > 0) console.log(`leaving out ${alreadyPassed} files that have already passed`);
   hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
@@ -69,7 +69,7 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   for (const batch of batches) {
     if (stopping.signal.aborted || !batch.some(fitsBudget)) continue;
     await using _shared = await servers.share(batch, report);
-    await runConcurrently(batch, runAndPrint, stopping.signal, { secondsOf, waitsForBuild });
+    await runConcurrently(batch, runAndPrint, stopping.signal, { secondsOf, simulatesHosts, waitsForBuild });
   }
   printSlowest(tally);
   printSummary(tally, requireAll, Date.now() - testsStart);

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { type Forecast, runConcurrently } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
-const ALIKE: Forecast = { secondsOf: () => 1, waitsForBuild: () => false };
+const ALIKE: Forecast = { secondsOf: () => 1, simulatesHosts: () => false, waitsForBuild: () => false };
 
 async function startOrder(forecast: Partial<Forecast>): Promise<string[]> {
   const started: string[] = [];
@@ -54,4 +54,13 @@ test('once each core has a heavy file, a light one starts next', async () => {
   const cores = Math.max(2, availableParallelism());
   const started = await startOrder({ secondsOf: (file) => (file === FILES.at(-1) ? 1 : 600) });
   assert.equal(started[cores], FILES.at(-1));
+});
+
+test('simulated hosts take the place of two heavy files, and wait for every build', async () => {
+  const cores = Math.max(2, availableParallelism());
+  const secondsOf = (file: string) => (file === FILES.at(-1) ? 1 : 600);
+  const simulatesHosts = (file: string) => file === FILES[0];
+  assert.equal((await startOrder({ secondsOf, simulatesHosts }))[cores - 1], FILES.at(-1));
+  const started = await startOrder({ simulatesHosts, waitsForBuild: (file) => file === FILES[1] });
+  assert.deepEqual(started.slice(-2), FILES.slice(0, 2));
 });

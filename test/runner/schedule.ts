@@ -14,6 +14,7 @@ const HEAVY_SECONDS = 120;
 
 export type Forecast = {
   secondsOf: (file: string) => number;
+  simulatesHosts: (file: string) => boolean;
   waitsForBuild: (file: string) => boolean;
 };
 
@@ -26,15 +27,20 @@ export async function runConcurrently(
   files: readonly string[],
   run: (file: string) => Promise<void>,
   stop: AbortSignal,
-  { secondsOf, waitsForBuild }: Forecast,
+  { secondsOf, simulatesHosts, waitsForBuild }: Forecast,
 ): Promise<void> {
   const cores = Math.max(2, availableParallelism());
   const queue = longestFirst(files, secondsOf);
   const running = new Map<string, Promise<void>>();
-  const isHeavy = (file: string) => secondsOf(file) >= HEAVY_SECONDS;
+  const coresOf = (file: string) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
+  // Simulated hosts have no CPU time to spare for a compiler.
+  const isReady = (file: string) => !(simulatesHosts(file) ? queue.some(waitsForBuild) : waitsForBuild(file));
   const findSuitable = () => {
-    const hasRoom = [...running.keys()].filter(isHeavy).length < cores;
-    return queue.find((file) => (hasRoom || !isHeavy(file)) && !waitsForBuild(file));
+    const taken = [...running.keys()].reduce((sum, file) => sum + coresOf(file), 0);
+    // Heavy files keep their order, or else one that needs two cores would never find them free.
+    const heavy = queue.find((file) => coresOf(file) > 0 && isReady(file));
+    if (heavy !== undefined && taken + coresOf(heavy) <= cores) return heavy;
+    return queue.find((file) => coresOf(file) === 0 && isReady(file));
   };
   while (queue.length > 0) {
     // The idle measurement restarts whenever a file ends, so it misses the pauses of short files. The extra file fills
@@ -45,7 +51,7 @@ export async function runConcurrently(
         break;
     }
     if (stop.aborted) break;
-    const file = findSuitable() ?? queue.find((one) => !waitsForBuild(one)) ?? (queue[0] as string);
+    const file = findSuitable() ?? queue.find(isReady) ?? (queue[0] as string);
     queue.splice(queue.indexOf(file), 1);
     running.set(
       file,
