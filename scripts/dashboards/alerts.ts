@@ -16,7 +16,7 @@ function ruleOf(name: string, { alert, summary, rule }: HealthCheck): string {
         expr: ${condition}
         labels: { severity: ${rule?.severity ?? "'{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}'"} }
         annotations:
-          summary: "${summary.replace('@', `{{ $labels.${rule?.label ?? 'about'} }}`)}"
+          summary: ${JSON.stringify(summary.replace('@', `{{ $labels.${rule?.label ?? 'about'} }}`))}
           runbook: ${rule?.runbook ?? 'docs/reference/health.md'}
 `;
 }
