@@ -49,8 +49,9 @@ test('beyond the rate, the events received and those reported as dropped add up 
     const reported = await countDropped('flood');
     return received.length + waiting + reported === 1000 && reported;
   });
-  const { text } = await admin('GET /health');
-  assert.match(text, /publishes from flood.*raise EVENTS_PER_MINUTE/u);
+  await eventually('the cause', async () =>
+    /publishes from flood.*raise EVENTS_PER_MINUTE/u.test((await admin('GET /health')).text),
+  );
   const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
   const metrics = await (await fetch(`${stack.api.url}/metrics`, { headers })).text();
   assert.match(
