@@ -299,21 +299,21 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The flow \"{{ $labels.about }}\" keeps failing."
+          summary: "Work keeps failing: {{ $labels.about }}."
           runbook: docs/reference/health.md
       - alert: QueueIsStuck
         expr: max by (about) (colonnade_health_problem{check="waiting"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Items have waited too long in the flow \"{{ $labels.about }}\"."
+          summary: "Items have waited too long: {{ $labels.about }}."
           runbook: docs/reference/health.md
       - alert: ItemsWereDropped
         expr: max by (about) (colonnade_health_problem{check="dropping"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The flow \"{{ $labels.about }}\" has dropped items."
+          summary: "Items were dropped: {{ $labels.about }}."
           runbook: docs/reference/health.md
       - alert: EventsWait
         expr: max(colonnade_api_outbox_oldest_age_seconds) > 60

@@ -188,7 +188,7 @@ export const HEALTH_CHECKS = {
     limits: { failures: 3, spanMs: 20_000 },
     when: "something has failed at least {failures} times over {spanMs} or more: a master's merges, HTTP requests with a 5xx response, a reader, an audit backend or a background job. The problem shows the last error. It ends 20 seconds after the last failure, or when retried work succeeds. Requests that are rightly refused don't count",
     alert: 'WorkKeepsFailing',
-    summary: 'The flow "@" keeps failing.',
+    summary: 'Work keeps failing: @.',
   },
   waiting: {
     kind: 'stream',
@@ -196,14 +196,14 @@ export const HEALTH_CHECKS = {
     limits: { ageMs: 300_000 },
     when: "a queue's oldest item has waited more than {ageMs}. Changes may wait an hour for a generation, and events may wait three days in a subscriber's inbox",
     alert: 'QueueIsStuck',
-    summary: 'Items have waited too long in the flow "@".',
+    summary: 'Items have waited too long: @.',
   },
   dropping: {
     kind: 'stream',
     needs: ['vitals'],
     when: 'something was lost in the past hour, such as a plain NATS publish, a refresh or an audit record. Only audit records are urgent. Each process counts until an hour passes without a loss, or until it restarts',
     alert: 'ItemsWereDropped',
-    summary: 'The flow "@" has dropped items.',
+    summary: 'Items were dropped: @.',
   },
   outbox: {
     kind: 'stream',
