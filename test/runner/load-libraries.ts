@@ -38,9 +38,11 @@ function sourceOf(url: string): string {
   const names = Object.keys(exportsOf(url))
     .filter((name) => name !== 'default')
     .map((name) => JSON.stringify(name));
+  // A CommonJS package is its own default export. Our sources have only named exports.
+  const fallback = url.endsWith('.ts') ? '' : 'export default all.default ?? all;';
   return `import { exportsOf } from ${JSON.stringify(import.meta.url)};
 const all = exportsOf(${JSON.stringify(url)});
 const { ${names.map((name, index) => `${name}: _${index}`).join()} } = all;
 export { ${names.map((name, index) => `_${index} as ${name}`).join()} };
-export default all.default ?? all;`;
+${fallback}`;
 }
