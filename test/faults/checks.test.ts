@@ -10,10 +10,11 @@ import { createRandom } from '../support/random.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { checkLeaks } from './checks/check-run.ts';
+import { checkHealth } from './checks/health.ts';
 import type { StreamedEvent } from './checks/streams.ts';
 import type { Version } from './checks/truth.ts';
 import { checkEvents, checkWrites } from './checks/writes.ts';
-import { createHistory, type History, type Operation } from './history.ts';
+import { createHistory, type History, noteAttempt, type Operation } from './history.ts';
 import { watchEnd } from './inject.ts';
 import { canaryOf, REGISTERS, valueNamed } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
@@ -166,4 +167,20 @@ test('detects a process that exits on its own, and restarts it', async () => {
   watchEnd('crypto-kms', part, history);
   await waitFor('its start', () => started > 0);
   assert.deepEqual(history.violations, [{ kind: 'ended by itself', detail: 'crypto-kms: exit code 1' }]);
+});
+
+test('health is silent only if it lists nothing after a client has failed for 45 seconds in a row', () => {
+  /** The client fails once a second for a minute, and `health` answers once, at `second`. */
+  const kindsWhen = (second: number, problems: string[], servedAt?: number) => {
+    const history = createHistory();
+    for (let at = 0; at <= 60; at += 1) noteAttempt(history, 'a client', at * 1e6, at === servedAt);
+    history.health.push({ call: second * 1e6, return: second * 1e6, problems });
+    checkHealth(history);
+    return history.violations.map(({ kind }) => kind);
+  };
+  assert.deepEqual(kindsWhen(50, []), ['silent health']);
+  assert.deepEqual(kindsWhen(50, ['Redis is unreachable']), []);
+  assert.deepEqual(kindsWhen(40, []), []);
+  assert.deepEqual(kindsWhen(61, []), []);
+  assert.deepEqual(kindsWhen(50, [], 20), []);
 });

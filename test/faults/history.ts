@@ -42,6 +42,12 @@ export type Violation = {
   detail: string;
 };
 
+/** A stretch in which every attempt by one client failed, from the first call to the last. */
+export type Outage = { client: string; from: number; to: number; isOver: boolean };
+
+/** One answer from `GET /health`, without the problems that report drops. */
+export type HealthAnswer = { call: number; return: number; problems: readonly string[] };
+
 /** Everything that the clients saw during a run. */
 export type History = {
   operations: Operation[];
@@ -49,6 +55,8 @@ export type History = {
   recorded: Recorded[];
   /** The number of error responses by code, from both the bridge and HTTP. */
   refusals: Map<string, number>;
+  outages: Outage[];
+  health: HealthAnswer[];
   violations: Violation[];
   /** The times at which NATS was stopped, in milliseconds since the epoch. */
   natsEndedAtMs: number[];
@@ -64,6 +72,8 @@ export function createHistory(): History {
     merges: [],
     recorded: [],
     refusals: new Map(),
+    outages: [],
+    health: [],
     violations: [],
     natsEndedAtMs: [],
     secretOf: new Map(),
@@ -77,6 +87,15 @@ export const returnTime = (): number => Math.ceil(performance.now() * 1000);
 
 export function count(map: Map<string, number>, key: string): void {
   map.set(key, (map.get(key) ?? 0) + 1);
+}
+
+/** Starts, extends or ends a client's outage. */
+export function noteAttempt(history: History, client: string, call: number, isServed: boolean): void {
+  const last = history.outages.findLast((outage) => outage.client === client);
+  if (last === undefined || last.isOver) {
+    if (!isServed) history.outages.push({ client, from: call, to: call, isOver: false });
+  } else if (isServed) last.isOver = true;
+  else last.to = Math.max(last.to, call);
 }
 
 export function violate(history: History, kind: string, detail: string): void {

@@ -22,6 +22,12 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
   if (kind === 'kill-leader' || kind === 'pause-leader')
     return await failOver({ kind, target, ms }, system, history);
   if (kind === 'vanish') return await vanish(target, system, history);
+  if (kind === 'obstruct') {
+    const obstacle = found(system.obstacles, target);
+    await obstacle.raise();
+    await delay(ms);
+    return await obstacle.remove();
+  }
   if (kind === 'cut' || kind === 'stall') {
     const link = found(system.links, target);
     if (kind === 'cut') link.cut();

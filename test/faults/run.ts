@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createRandom } from '../support/random.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { checkRun } from './checks/check-run.ts';
+import { pollHealth, untilHealthy } from './checks/health.ts';
 import type { StreamedEvent } from './checks/streams.ts';
 import type { Truth } from './checks/truth.ts';
 import { startCluster } from './cluster/cluster.ts';
@@ -13,6 +14,7 @@ import { createHistory, type History, type Violation, violate } from './history.
 import { carryOut, watchEnd } from './inject.ts';
 import { type FaultKind, planFaults, type Step } from './schedule.ts';
 import { type Observed, type StoreKind, type System, startSystem } from './system.ts';
+import { runBystander } from './workload/bystanders.ts';
 import { canaryOf, MASTERS, MINIONS, makeEstate } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
 import { askOnce, type MasterOptions, runMaster } from './workload/master.ts';
@@ -20,8 +22,11 @@ import { runWriter } from './workload/writer.ts';
 
 export type RunOptions = {
   seed: number;
-  faults: number;
+  /** The number of faults to plan from the seed, or the exact steps. */
+  faults: number | readonly Step[];
   store: StoreKind;
+  /** The clients' longest pause between requests. */
+  pauseMs?: number;
   /** Three of each server and two of each service. The store is then MongoDB. */
   cluster?: boolean;
   /** No new step starts after this many milliseconds. */
@@ -37,7 +42,7 @@ export type Outcome = {
   faults: number;
   faultsByKind: Partial<Record<FaultKind, number>>;
   operations: Record<'ok' | 'refused' | 'unknown' | 'merges', number>;
-  /** The number of events, audit records, versions and registers checked. */
+  /** The number of events, audit records, versions, registers and sustained outages checked. */
   checked: Record<string, number>;
   /** The errors that clients received, counted by code. These are expected, because Colonnade fails closed. */
   refusals: Record<string, number>;
@@ -72,11 +77,14 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   owner.defer(async () => {
     if (!isChecked || history.violations.length > 0) await keepLogs(system, options);
   });
-  const pace = options.cluster ? { pauseMs: CLUSTER_PAUSE_MS } : {};
+  const pauseMs = options.pauseMs ?? (options.cluster ? CLUSTER_PAUSE_MS : undefined);
+  const pace = pauseMs === undefined ? {} : { pauseMs };
   const clients = await startClients(system, history, { seed, canary, ttlMs: 2000, ...pace });
   owner.defer(clients.stop);
+  const stopWatching = startWatching(system, history);
+  owner.defer(stopWatching);
   const done = await injectAll(options, system, history, clients.probe);
-  await clients.stop();
+  await Promise.all([clients.stop(), stopWatching()]);
   report('faults done; checking');
   const { checked, truth, events } = await checkRun(system, history, { canary, report });
   isChecked = true;
@@ -92,6 +100,19 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
     seconds: Math.round((performance.now() - startedMs) / 1000),
     violations: history.violations,
     evidence: { history, truth, events },
+  };
+}
+
+/** Starts the bystanders and the polling of `health`, and returns the function that stops them. */
+function startWatching({ bystanders, healthApis }: System, history: History): () => Promise<void> {
+  const stopping = new AbortController();
+  const running = [
+    pollHealth(healthApis, history, stopping.signal),
+    ...bystanders.map((bystander) => runBystander(bystander, history, stopping.signal)),
+  ];
+  return async () => {
+    stopping.abort();
+    await Promise.all(running);
   };
 }
 
@@ -161,8 +182,14 @@ async function injectAll(
     longestRecoveryMs = Math.max(longestRecoveryMs, tookMs);
     recent.length = 0;
   };
-  for (const step of planFaults(seed, wanted, system.targets)) {
+  const recoverFully = async () => {
+    await recover();
+    await untilHealthy(system.healthApis, history);
+  };
+  for (const step of typeof wanted === 'number' ? planFaults(seed, wanted, system.targets) : wanted) {
     if (performance.now() > untilMs) break;
+    // A problem left over from an earlier fault would hide silence about this one.
+    if (step.isSustained) await recoverFully();
     report(step.faults.map(({ kind, target }) => `${kind} ${target}`).join(', '));
     await carryOut(step, system, history);
     for (const { kind, detail } of history.violations.slice(told)) report(`violation: ${kind}: ${detail}`);
@@ -171,11 +198,11 @@ async function injectAll(
     recent.push(step);
     for (const { kind } of step.faults) faultsByKind[kind] = (faultsByKind[kind] ?? 0) + 1;
     faults += step.faults.length;
-    if (recent.length < RECOVER_EVERY) continue;
-    await recover();
+    if (!step.isSustained && recent.length < RECOVER_EVERY) continue;
+    await (step.isSustained ? recoverFully() : recover());
     report(`${faults} faults, ${history.operations.length} operations, ${history.merges.length} merges`);
   }
-  await recover();
+  await recoverFully();
   return { faults, faultsByKind, longestRecoveryMs };
 }
 
@@ -190,7 +217,10 @@ async function untilRecovered(
   recent: readonly Step[],
 ): Promise<number> {
   const startedMs = performance.now();
-  const works = async () => (await checkReady(system.services)) && (await probe());
+  const serveBystanders = async () =>
+    (await Promise.all(system.bystanders.map(({ attempt }) => attempt()))).every(Boolean);
+  const works = async () =>
+    (await checkReady(system.services)) && (await probe()) && (await serveBystanders());
   await waitFor('everything to work again', works, { limitMs: RECOVERY_LIMIT_MS, everyMs: 50 }).catch(
     (error: Error) => violate(history, 'no recovery', `${error.message}; after ${JSON.stringify(recent)}`),
   );

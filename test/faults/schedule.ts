@@ -7,10 +7,13 @@ const FAILOVERS = ['kill-leader', 'pause-leader'] as const;
 const FAILOVER_EVERY = 8;
 /** Keep `vanish` rare, because it lasts until both ends have noticed, which takes about ten seconds. */
 const VANISH_EVERY = 16;
+/** A sustained fault outlasts the 45 seconds that `health` has to report it. */
+const SUSTAINED_MS = 60_000;
+const SUSTAINED_EVERY = 32;
 
 /**
  * `kill`, `restart` and `pause` target a process; `cut`, `stall` and `vanish` target a link; `lock` targets the store's
- * file.
+ * file; `obstruct` targets one of the system's obstacles.
  */
 export type FaultKind =
   | 'kill'
@@ -20,6 +23,7 @@ export type FaultKind =
   | 'stall'
   | 'vanish'
   | 'lock'
+  | 'obstruct'
   | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
@@ -31,8 +35,9 @@ export type Fault = {
    */
   ms: number;
 };
+export type Choice = Pick<Fault, 'kind' | 'target'>;
 /** A set of simultaneous faults, followed by `calmMs` without any. */
-export type Step = { faults: readonly Fault[]; calmMs: number };
+export type Step = { faults: readonly Fault[]; calmMs: number; isSustained?: true };
 
 export type Targets = {
   parts: readonly string[];
@@ -42,6 +47,7 @@ export type Targets = {
   groups?: readonly string[];
   /** Links whose ends must notice when their packets vanish. */
   watchedLinks?: readonly string[];
+  obstacles?: readonly string[];
 };
 
 /**
@@ -56,6 +62,7 @@ const MOST_MS: Readonly<Record<FaultKind, number>> = {
   stall: 1000,
   vanish: 0,
   lock: 800,
+  obstruct: 0,
   'kill-leader': 2000,
   'pause-leader': 2000,
 };
@@ -66,6 +73,7 @@ const CALM_MS = 500;
  * Plans the faults, their targets and their durations. The same seed gives the same plan. Every combination of kind and
  * target is used before any repeats. One step in four has two faults at once, and one in sixteen has three, each on a
  * different target. Every eighth step is a single failover. If there are no groups, every sixteenth step is a `vanish`.
+ * Every 32nd step is one sustained fault.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);
@@ -73,8 +81,14 @@ export function planFaults(seed: number, count: number, targets: Targets): reado
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
   const vanishings = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
   const steps: Step[] = [];
-  let deck: Pick<Fault, 'kind' | 'target'>[] = [];
+  const lasting = shuffle(createRandom(seed + 1), sustainableOf(targets));
+  let deck: Choice[] = [];
   for (let left = count; left > 0; ) {
+    if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
+      steps.push(sustain(lasting[Math.floor(steps.length / SUSTAINED_EVERY) % lasting.length] as Choice));
+      left -= 1;
+      continue;
+    }
     const inTurn = <T>(list: readonly T[], every: number) =>
       steps.length % every === 0 ? list[(steps.length / every) % list.length] : undefined;
     const slow = inTurn(failovers, FAILOVER_EVERY) ?? inTurn(vanishings, VANISH_EVERY);
@@ -91,8 +105,23 @@ export function planFaults(seed: number, count: number, targets: Targets): reado
   return steps;
 }
 
-function pairsOf({ parts, links, lockable }: Targets): Pick<Fault, 'kind' | 'target'>[] {
-  const pair = (kinds: readonly FaultKind[]) => (target: string) => kinds.map((kind) => ({ kind, target }));
+export function sustain(choice: Choice): Step {
+  return { faults: [{ ...choice, ms: SUSTAINED_MS }], calmMs: 0, isSustained: true };
+}
+
+const pair = (kinds: readonly FaultKind[]) => (target: string) => kinds.map((kind) => ({ kind, target }));
+
+/** Leaves out the clients' own links, because Colonnade cannot see a request that never reaches it. */
+function sustainableOf({ parts, watchedLinks = [], lockable, obstacles = [] }: Targets): Choice[] {
+  return [
+    ...parts.flatMap(pair(['kill'])),
+    ...watchedLinks.flatMap(pair(['cut'])),
+    ...lockable.flatMap(pair(['lock'])),
+    ...obstacles.flatMap(pair(['obstruct'])),
+  ];
+}
+
+function pairsOf({ parts, links, lockable }: Targets): Choice[] {
   return [
     ...parts.flatMap(pair(['kill', 'restart', 'pause'])),
     ...links.flatMap(pair(['cut', 'stall'])),

@@ -15,13 +15,17 @@ import {
 } from '@colonnade/embedded';
 import type { RunningServer } from '@colonnade/embedded/servers';
 import type { NatsConnection } from '@nats-io/transport-node';
+import { writeKubeconfig } from '../support/fake-webhook.ts';
 import { nameDatabase } from '../support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
+import type { HealthApi } from './checks/health.ts';
 import { untilReady } from './cluster/replicas.ts';
 import { type Link, openLink } from './link.ts';
 import type { Targets } from './schedule.ts';
 import { connectWitness, withWitness } from './witness.ts';
+import { type Bystander, createPublisher, type Obstacle, startAuditReceiver } from './workload/bystanders.ts';
+import { createGuardedMinion, GUARDED_MASTER } from './workload/guarded.ts';
 import { HTTP_LIMIT_MS } from './workload/http.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';
@@ -51,12 +55,19 @@ export type System = Observed & {
   targets: Targets;
   /** Has one entry for each of `targets.groups`. */
   leaders: ReadonlyMap<string, FindLeader>;
+  /** Has one entry for each of `targets.obstacles`. */
+  obstacles: ReadonlyMap<string, Obstacle>;
+  bystanders: readonly Bystander[];
+  /** Every pillar-api, bypassing the links. */
+  healthApis: readonly HealthApi[];
 };
 
 /** Finds a group's current leader without contacting the `away` server. */
 export type FindLeader = (away?: RunningServer) => Promise<RunningServer | undefined>;
 
 const MERGERS = 2;
+/** With the defaults, a healthy receiver waits up to 30 seconds for records, and a recovered one even longer. */
+const PROMPT_WEBHOOK = { AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '1000', AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '100' };
 /** Short, so that many elections fit into a run. */
 export const ELECTION_TIMEOUT_MS = 2000;
 
@@ -81,6 +92,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     return made;
   };
   const env = createEnv(temporary, mongo, link);
+  const receiver = await startAuditReceiver(started);
   const stack = started.use(
     await startStack({
       dir: path.join(dir, 'stack'),
@@ -89,6 +101,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
       // yet written.
       syncAlways: true,
       mergers: MERGERS,
+      auditWebhookFile: await writeKubeconfig(dir, { server: receiver.url }),
       env,
     }),
   );
@@ -113,13 +126,22 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     const { redisUser: username, redisPassword: password, master, token } = credentials;
     return started.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
   };
+  const guarded = await createGuardedMinion(directApi, await addMaster(GUARDED_MASTER), stack.hooksDir);
+  const obstacles = new Map<string, Obstacle>([
+    ['policies', guarded.veto],
+    ['inventory', guarded.protection],
+    ['audit-receiver', receiver],
+  ]);
   return {
     dir: stack.dir,
     auditLog: stack.auditLog,
     services,
     parts,
     links,
-    targets,
+    targets: { ...targets, obstacles: [...obstacles.keys()] },
+    obstacles,
+    bystanders: [guarded, receiver, await createPublisher(directApi)],
+    healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_LIMIT_MS })],
     witness,
     addMaster,
     directApi,
@@ -145,6 +167,7 @@ function createEnv(
     if (name === 'pillar-merger') {
       env.REDIS_URL = `redis://127.0.0.1:${(await link(`${own}-redis`, redis.port)).port}`;
     }
+    if (name === 'audit-sink') Object.assign(env, PROMPT_WEBHOOK);
     if (name === 'pillar-api') env.RELAY_LEASE_MS = '2000';
     // MongoDB cannot go through a link, because the client learns the members' real addresses from the replica set.
     if (storeUrl !== undefined && (name === 'pillar-api' || name === 'pillar-merger')) {

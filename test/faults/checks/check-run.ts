@@ -3,6 +3,7 @@ import { waitFor } from '../../support/wait-for.ts';
 import { type History, violate } from '../history.ts';
 import type { Observed } from '../system.ts';
 import { checkAuditLog } from './audit-log.ts';
+import { checkHealth } from './health.ts';
 import { checkLinearizability } from './linearizability.ts';
 import { checkMerges } from './merges.ts';
 import { readEvents, type StreamedEvent } from './streams.ts';
@@ -27,6 +28,7 @@ export async function checkRun(
   const checked: Record<string, number> = {
     versions: [...truth.values()].flat().length,
     events: checkEvents(history, truth, events),
+    outages: checkHealth(history),
   };
   report(`checked ${checked.versions} versions and ${checked.events} events; checking the audit log`);
   checked.records = await checkAuditLog(history, system.witness, system.auditLog);

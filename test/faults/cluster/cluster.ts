@@ -18,6 +18,7 @@ import { tempDir } from '../../support/temp.ts';
 import { type Link, openLink } from '../link.ts';
 import { ELECTION_TIMEOUT_MS, type FindLeader, type System } from '../system.ts';
 import { connectWitness, withWitness } from '../witness.ts';
+import { createPublisher } from '../workload/bystanders.ts';
 import { HTTP_LIMIT_MS } from '../workload/http.ts';
 import { createBalancer } from './balancer.ts';
 import { findNatsLeader, findRedisPrimary } from './leaders.ts';
@@ -54,6 +55,11 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     parts,
     links,
     leaders,
+    obstacles: new Map(),
+    bystanders: [await createPublisher(directApi)],
+    healthApis: [...replicas.values()]
+      .filter(({ name }) => name === 'pillar-api')
+      .map(({ url }) => createApiClient(url, secrets.adminToken, { timeoutMs: HTTP_LIMIT_MS })),
     witness,
     directApi,
     services: [...replicas.values()],

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
 import { findTraces } from '../../support/search-traces.ts';
-import { callTime, count, type History, returnTime, violate } from '../history.ts';
+import { callTime, count, type History, noteAttempt, returnTime, violate } from '../history.ts';
 
 /** The outcome of a request: applied, definitely not applied, or unknown. */
 export type Sent = { call: number; return: number; auditId: string } & (
   | { outcome: 'ok'; answer: ApiAnswer }
-  | { outcome: 'refused'; status: number; code: string }
+  | { outcome: 'refused'; status: number; code: string; isHeld: boolean }
   | { outcome: 'unknown' }
 );
 
@@ -28,6 +28,9 @@ export const HTTP_LIMIT_MS = HANGS_MS + 1000;
  */
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 
+const isRead = (method: string, where: string): boolean =>
+  method === 'GET' || /\/(?:list|reveal)$/u.test(where);
+
 /** Returns a function that calls pillar-api and classifies the outcome. Every request gets its own Audit-ID. */
 export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
   return async (method, where, body, headers = {}) => {
@@ -37,6 +40,12 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
       .send(method, where, body, { ...headers, 'audit-id': auditId })
       .catch(() => undefined);
     const times = { call, return: returnTime(), auditId };
+    noteAttempt(
+      history,
+      `${isRead(method, where) ? 'reads' : 'writes'} over HTTP`,
+      call,
+      (answer?.status ?? 500) < 500,
+    );
     if (times.return - call > HANGS_MS * 1000)
       violate(history, 'hanging', `${method} ${where}, Audit-ID ${auditId}`);
     if (answer === undefined) {
@@ -44,7 +53,8 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
       return { ...times, outcome: 'unknown' };
     }
     if (answer.status < 300) return { ...times, outcome: 'ok', answer };
-    const code = String((answer.value as Record<string, unknown> | undefined)?.code);
+    const problem = answer.value as Record<string, unknown> | undefined;
+    const code = String(problem?.code);
     count(history.refusals, `http: ${answer.status} ${code}`);
     const text = JSON.stringify(answer.value, (_, v) => (typeof v === 'bigint' ? String(v) : v)) ?? '';
     for (const trace of findTraces('an HTTP error', Buffer.from(text), [canary]))
@@ -57,6 +67,12 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
     if (!REFUSED.has(answer.status)) {
       violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${text}`);
     }
-    return { ...times, outcome: 'refused', status: answer.status, code };
+    return {
+      ...times,
+      outcome: 'refused',
+      status: answer.status,
+      code,
+      isHeld: problem?.field === 'protection',
+    };
   };
 }

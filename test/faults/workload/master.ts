@@ -4,7 +4,16 @@ import type { AskBridge } from '@colonnade/embedded';
 import type { Value } from '@colonnade/value';
 import type { Random } from '../../support/random.ts';
 import { findTraces } from '../../support/search-traces.ts';
-import { ABSENT, callTime, count, type History, returnTime, type ValueId, violate } from '../history.ts';
+import {
+  ABSENT,
+  callTime,
+  count,
+  type History,
+  noteAttempt,
+  returnTime,
+  type ValueId,
+  violate,
+} from '../history.ts';
 import { MEMBERSHIP, MINIONS, REGISTERS, ROAM, ROAMER, readValue } from './estate.ts';
 
 export type MasterOptions = {
@@ -55,6 +64,7 @@ export async function askOnce(options: MasterOptions, minion: string): Promise<b
     },
   );
   const end = returnTime();
+  noteAttempt(history, `the pillar of ${minion}`, call, reply?.ok === true);
   if (reply === undefined) return false;
   if (!reply.ok) {
     refused(history, reply.error, canary);

@@ -52,6 +52,8 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
     change: Pick<Operation, 'kind' | 'expect' | 'value'>,
     pid?: string,
   ) => {
+    // Unlike other refusals, a protection's says nothing about the register's value.
+    if (sent.outcome === 'refused' && sent.isHeld) return;
     const tick = sent.outcome === 'ok' ? tickOf(sent) : undefined;
     history.operations.push({
       client,

@@ -1,0 +1,74 @@
+// The health oracle compares what `health` reported with what the clients experienced.
+import { setTimeout as delay } from 'node:timers/promises';
+import type { HealthProblem } from '@colonnade/contracts';
+import type { ApiClient } from '@colonnade/embedded';
+import { toPlain } from '@colonnade/value';
+import { waitFor } from '../../support/wait-for.ts';
+import { callTime, type HealthAnswer, type History, returnTime, violate } from '../history.ts';
+
+const POLL_MS = 5000;
+/** A client that has failed for this long must show up in `health`. */
+const SUSTAINED_US = 45_000_000;
+const CLEAR = { limitMs: 60_000, everyMs: 1000 };
+/** A drop stays listed for an hour, so it says nothing about the present. */
+const DROP_CHECK = 'dropping';
+
+export type HealthApi = Pick<ApiClient, 'send'>;
+
+/** Records each pillar-api's answers until `stop` aborts. */
+export async function pollHealth(
+  apis: readonly HealthApi[],
+  history: History,
+  stop: AbortSignal,
+): Promise<void> {
+  const poll = async (api: HealthApi) => {
+    while (!stop.aborted) {
+      history.health.push(await askHealth(api));
+      await delay(POLL_MS, undefined, { signal: stop }).catch(() => {});
+    }
+  };
+  await Promise.all(apis.map(poll));
+}
+
+/** Reports `stuck health` unless every pillar-api is free of problems soon after a recovery. */
+export async function untilHealthy(apis: readonly HealthApi[], history: History): Promise<void> {
+  let remaining: string[] = [];
+  const isClear = async () => {
+    remaining = (await Promise.all(apis.map(askHealth))).flatMap(({ problems }) => problems);
+    return remaining.length === 0;
+  };
+  await waitFor('health to clear', isClear, CLEAR).catch(() =>
+    violate(history, 'stuck health', `${CLEAR.limitMs / 1000} s after recovery: ${remaining.join('; ')}`),
+  );
+}
+
+/**
+ * Reports `silent health` for each sustained outage during which a pillar-api listed no problem.
+ * @returns the number of sustained outages that had an answer to judge
+ */
+export function checkHealth(history: History): number {
+  let judged = 0;
+  for (const { client, from, to } of history.outages) {
+    const answers = history.health.filter(
+      (answer) => answer.call >= from + SUSTAINED_US && answer.return <= to,
+    );
+    if (answers.length > 0) judged += 1;
+    const silent = answers.find(({ problems }) => problems.length === 0);
+    if (silent === undefined) continue;
+    const seconds = Math.round((silent.call - from) / 1e6);
+    violate(history, 'silent health', `no problem was listed after ${seconds} s of failures for ${client}`);
+  }
+  return judged;
+}
+
+/** An error counts as a problem, because nobody would mistake it for good health. */
+async function askHealth(api: HealthApi): Promise<HealthAnswer> {
+  const call = callTime();
+  const answer = await api.send('GET', '/health').catch(() => undefined);
+  const times = { call, return: returnTime() };
+  if (answer?.status !== 200)
+    return { ...times, problems: [`GET /health: ${answer?.status ?? 'no answer'}`] };
+  const { problems } = toPlain(answer.value ?? null) as unknown as { problems: HealthProblem[] };
+  const current = problems.filter(({ check }) => check !== DROP_CHECK);
+  return { ...times, problems: current.map(({ title, detail }) => `${title} (${detail})`) };
+}

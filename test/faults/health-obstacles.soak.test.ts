@@ -1,0 +1,8 @@
+import { testSustained } from './health.ts';
+
+testSustained([
+  { kind: 'obstruct', target: 'policies' },
+  { kind: 'obstruct', target: 'audit-receiver' },
+  { kind: 'lock', target: 'estate/estate.sqlite' },
+  { kind: 'cut', target: 'pillar-api-nats' },
+]);

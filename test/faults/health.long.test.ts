@@ -1,0 +1,3 @@
+import { testSustained } from './health.ts';
+
+testSustained([{ kind: 'obstruct', target: 'inventory' }]);

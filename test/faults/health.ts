@@ -1,0 +1,29 @@
+// Tests that hold one fault at a time for long enough that `health` must report it.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { skipWithoutGo } from '../support/go.ts';
+import { seed } from '../support/seed.ts';
+import { skipWithout } from '../support/servers.ts';
+import { runFaults } from './run.ts';
+import { type Choice, sustain } from './schedule.ts';
+
+const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
+
+export function testSustained(faults: readonly Choice[]): void {
+  for (const fault of faults) {
+    test(`health reports "${fault.kind} ${fault.target}" while it lasts, and clears afterward`, {
+      skip,
+    }, async () => {
+      const { violations, checked } = await runFaults({
+        seed,
+        faults: [sustain(fault)],
+        store: 'sqlite',
+        pauseMs: 4000,
+        limitMs: Number.POSITIVE_INFINITY,
+        report: console.error,
+      });
+      assert.deepEqual(violations, []);
+      assert.ok((checked.outages ?? 0) > 0, 'no client failed for long enough to test health');
+    });
+  }
+}
