@@ -9,7 +9,7 @@ const CHANGELOG = `# Changelog
 
 ### Added
 
-See [the guide](docs/a.md#b), [below](#100) and [Salt](https://example.org/salt).
+See [the guide](guide/a.md#b), [below](#100) and [Salt](https://example.org/salt).
 
 ## 1.0.0
 
@@ -19,7 +19,7 @@ Older.
 test("release notes are one version's section, with absolute links", () => {
   assert.equal(
     releaseNotes(CHANGELOG, '1.1.0', BASE),
-    `### Added\n\nSee [the guide](${BASE}docs/a.md#b), [below](${BASE}CHANGELOG.md#100) and [Salt](https://example.org/salt).`,
+    `### Added\n\nSee [the guide](${BASE}guide/a.md#b), [below](${BASE}CHANGELOG.md#100) and [Salt](https://example.org/salt).`,
   );
   assert.throws(() => releaseNotes(CHANGELOG, '1.1', BASE), /says nothing about 1\.1\./u);
 });
