@@ -7,4 +7,47 @@ type Difference = {
   tests: readonly { file: string; name: string; error: RegExp }[];
 };
 
-export const DIFFERENCES: readonly Difference[] = [];
+const PIPELINE = 'services/pillar-api/test/pipeline.test.ts';
+const NO_BROKEN_REFERENCE = /\+ undefined\s+- 'breaks_references'/u;
+
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    reason:
+      'The dry run of a scope restore reports a refusal instead of failing, so that a script can preview and then force it.',
+    tests: [
+      {
+        file: PIPELINE,
+        name: 'by restoring a scope from before the secret was renamed',
+        error: /"dry_run":true.*"refusal":"this needs the permission secret:reveal/u,
+      },
+      { file: PIPELINE, name: 'is refused if any batch would be', error: NO_BROKEN_REFERENCE },
+      {
+        file: PIPELINE,
+        name: 'is refused if a reference would break between two batches',
+        error: NO_BROKEN_REFERENCE,
+      },
+    ],
+  },
+  {
+    reason: 'A minion may have 1,000 recipes, because the limit of 100 refused estates that had worked.',
+    tests: [
+      { file: PIPELINE, name: 'a minion gets at most 100 recipes', error: /\+ +201,.*- +422,/su },
+      {
+        file: PIPELINE,
+        name: 'cannot give a minion more than 100 recipes',
+        error: /did not match .* would have 103 recipes/u,
+      },
+    ],
+  },
+  {
+    reason:
+      "No behavior changed. The test poses as a merger and throws the release's private error class, which today's bus doesn't know.",
+    tests: [
+      {
+        file: 'services/pillar-api/test/estate.test.ts',
+        name: 'an explanation that is too large for a message',
+        error: /"code":"internal"/u,
+      },
+    ],
+  },
+];

@@ -20,5 +20,5 @@ testReleasedFiles(
     'services/pillar-api/test/secrets.test.ts',
     'services/pillar-api/test/tasks.test.ts',
   ],
-  1,
+  424,
 );

@@ -9,5 +9,5 @@ testReleasedFiles(
     'test/review/plans.long.test.ts',
     'test/review/protections.long.test.ts',
   ],
-  1,
+  119,
 );
