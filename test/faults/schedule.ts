@@ -8,7 +8,7 @@ const FAILOVER_EVERY = 8;
 /** Keep `vanish` rare, because it lasts until both ends have noticed, which takes about ten seconds. */
 const VANISH_EVERY = 16;
 /** A sustained fault outlasts the 45 seconds that `health` has to report it. */
-const SUSTAINED_MS = 60_000;
+const SUSTAINED_MS = 70_000;
 const SUSTAINED_EVERY = 32;
 
 /**

@@ -52,8 +52,8 @@ export async function readEvents(witness: NatsConnection): Promise<StreamedEvent
       data: StreamedEvent['data'];
     };
     const type = /^colonnade\.(.+)\.v1$/u.exec(event.type)?.[1] ?? event.type;
-    // Generation events are not ordered with the estate's changes.
-    if (type.startsWith('generation.')) return [];
+    // Generation events and audit alerts are not ordered with the estate's changes.
+    if (type.startsWith('generation.') || type === 'audit.alert') return [];
     return { id: event.id, type, tick: Number(event.clock), data: event.data };
   });
 }

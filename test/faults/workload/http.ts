@@ -28,8 +28,11 @@ export const HTTP_LIMIT_MS = HANGS_MS + 1000;
  */
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 
-const isRead = (method: string, where: string): boolean =>
-  method === 'GET' || /\/(?:list|reveal)$/u.test(where);
+/** Names a kind of request, because one kind can keep failing while the others work. */
+function clientOf(method: string, where: string): string {
+  const isRead = method === 'GET' || /\/(?:list|reveal)$/u.test(where);
+  return `${isRead ? 'reads' : 'writes'} of ${where.split('/')[1]}`;
+}
 
 /** Returns a function that calls pillar-api and classifies the outcome. Every request gets its own Audit-ID. */
 export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
@@ -40,12 +43,9 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
       .send(method, where, body, { ...headers, 'audit-id': auditId })
       .catch(() => undefined);
     const times = { call, return: returnTime(), auditId };
-    noteAttempt(
-      history,
-      `${isRead(method, where) ? 'reads' : 'writes'} over HTTP`,
-      call,
-      (answer?.status ?? 500) < 500,
-    );
+    // A refusal may come before the part that is broken, so it counts as neither.
+    const status = answer?.status ?? 500;
+    if (!REFUSED.has(status)) noteAttempt(history, clientOf(method, where), call, status < 500);
     if (times.return - call > HANGS_MS * 1000)
       violate(history, 'hanging', `${method} ${where}, Audit-ID ${auditId}`);
     if (answer === undefined) {
