@@ -5,7 +5,7 @@ import {
   type FlowState,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { Metrics } from './telemetry.ts';
+import type { Counter, Gauge } from 'prom-client';
 
 /** Records what goes wrong in one queue, consumer or kind of request, for both the metrics and `colonnade health`. */
 export type Flow = {
@@ -29,6 +29,12 @@ export type Flows = {
   readFlows(): FlowState[];
 };
 
+/** The kinds of metric that flows are counted in. */
+export type Meters = {
+  counter<L extends string>(name: string, help: string, labels: readonly L[]): Counter<L>;
+  gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
+};
+
 type Tracked = {
   name: FlowName;
   about: string;
@@ -44,10 +50,7 @@ const MAX_SUBJECTS = 500;
 const ERROR_CHARS = 300;
 
 /** @param nowMs a monotonic clock */
-export function createFlows(
-  metrics: Pick<Metrics, 'counter' | 'gauge'>,
-  nowMs: () => number = () => performance.now(),
-): Flows {
+export function createFlows(metrics: Meters, nowMs: () => number = () => performance.now()): Flows {
   const labelNames = ['flow', 'about'] as const;
   const failures = metrics.counter('flow_failures_total', 'Failed requests, batches and rounds', labelNames);
   const drops = metrics.counter('flow_dropped_total', 'Items that were permanently lost', labelNames);

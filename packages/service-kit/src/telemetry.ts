@@ -1,6 +1,6 @@
 import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { createFlows, type Flows } from './flow.ts';
+import { createFlows, type Flows, type Meters } from './flow.ts';
 import { currentTraceId } from './spans.ts';
 
 export type Logger = PinoLogger;
@@ -72,19 +72,18 @@ function describeError(thrown: unknown): object {
 }
 
 /** The metrics of one service. Names get the prefix `colonnade_`; labels must stay low in cardinality. */
-export type Metrics = Flows & {
-  counter<L extends string>(name: string, help: string, labels: readonly L[]): Counter<L>;
-  gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
-  /** Creates a histogram of durations in seconds. */
-  histogram<L extends string>(
-    name: string,
-    help: string,
-    labels: readonly L[],
-    bucketsSeconds?: readonly number[],
-  ): Histogram<L>;
-  render(): Promise<string>;
-  readonly contentType: string;
-};
+export type Metrics = Flows &
+  Meters & {
+    /** Creates a histogram of durations in seconds. */
+    histogram<L extends string>(
+      name: string,
+      help: string,
+      labels: readonly L[],
+      bucketsSeconds?: readonly number[],
+    ): Histogram<L>;
+    render(): Promise<string>;
+    readonly contentType: string;
+  };
 
 const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
