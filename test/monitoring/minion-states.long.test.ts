@@ -227,6 +227,7 @@ test('while a 0.4.0 merger runs, states are unknown and merges keep working', as
 });
 
 test('after a restore, the old states are ignored and every minion is compiled again', async () => {
+  const beganAt = new Date().toISOString();
   const stopped = [...stack.mergers, stack.api];
   for (const service of stopped) await service.kill('SIGTERM');
   const restored = await openSqliteStore({ path: stack.storePath, newIncarnation: true });
@@ -235,9 +236,10 @@ test('after a restore, the old states are ignored and every minion is compiled a
   assert.equal((await readHealth()).minions?.last_served_at, null);
   await refresh('db-1');
   await untilStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
-  const [last] = (await ok(admin, 'GET /generations?limit=1')).items as Row[];
-  assert.match(
-    String((await ok(admin, `GET /generations/${last?.id}`)).causes),
-    /to learn every minion's state/u,
+  // The last generation may be a retry, because the mergers started after pillar-api.
+  const since = ((await ok(admin, 'GET /generations')).items as Row[]).filter(
+    ({ id }) => String(id) > beganAt,
   );
+  const generations = await Promise.all(since.map(({ id }) => ok(admin, `GET /generations/${id}`)));
+  assert.match(generations.map(({ causes }) => causes).join(), /to learn every minion's state/u);
 });
