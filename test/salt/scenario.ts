@@ -40,7 +40,7 @@ export type Scene = Salt & {
   target: string;
 };
 
-/** Starts Salt against a bridge. trace.soak.test.ts covers the third installation method, `module_dirs`. */
+/** Starts Salt against a bridge. trace.long.test.ts covers the third installation method, `module_dirs`. */
 export async function startScene(
   { version, install }: Pick<SaltOptions, 'version' | 'install'>,
   bridge: BridgeDescription,
