@@ -17,18 +17,17 @@ const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
-  /:\/\/(?:\{[^{}\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
-// A real password may start with `$` or sit between brackets, so there only a likely variable name counts.
-const NAME = String.raw`(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+|[A-Za-z_. -]*(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)`;
-/** Text that another program replaces with the secret. `${NAME:-default}` is left out, because it contains one. */
-const PLACEHOLDER = new RegExp(
-  `^(?:${[
-    String.raw`[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}]+\}\}|<%=[^%]+%>|\*{3,}`,
-    String.raw`\$(?:env:)?${NAME}|\{${NAME}\}|<${NAME}>|\[${NAME}\]|__${NAME}__|@${NAME}@|%${NAME}%`,
-  ].join('|')})$`,
+  /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+/** Text that another program replaces with the secret. Forms with a default are left out, because they contain one. */
+const PLACEHOLDER =
+  /^(?:[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}'"]+\}\}|<%=[^%'"]+%>|\*{3,})$/u;
+const NAME = String.raw`(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+|(?:[A-Za-z_. -]*[_. -]|db|api)?(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)`;
+/** A real password may have these forms too, so they count only inside other text, and with a likely variable name. */
+const VARIABLE = new RegExp(
+  String.raw`^(?:\$(?:env:)?${NAME}|\{${NAME}\}|<${NAME}>|\[${NAME}\]|__${NAME}__|@${NAME}@|%${NAME}%)$`,
   'u',
 );
-const LONGEST_PLACEHOLDER = 100;
+const LONGEST_VARIABLE = 100;
 const URL_WITH_TOKEN = /^https?:\/\/\S+\/(?=[A-Za-z]*\d)[A-Za-z0-9]{12}/u;
 const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*$/u;
 
@@ -62,11 +61,15 @@ function hasEmbeddedSecret(text: string): boolean {
     text.matchAll(EMBEDDED),
     ([, inUrl, asUser, assigned]) => inUrl ?? asUser ?? assigned,
   );
-  return found.some((password = '') => !holdsNoSecret(password));
+  return found.some((password = '') => !holdsNoSecret(password) && !isVariable(password));
 }
 
 function holdsNoSecret(text: string): boolean {
-  return SWITCH.test(text) || (text.length <= LONGEST_PLACEHOLDER && PLACEHOLDER.test(text));
+  return SWITCH.test(text) || PLACEHOLDER.test(text);
+}
+
+function isVariable(text: string): boolean {
+  return text.length <= LONGEST_VARIABLE && VARIABLE.test(text);
 }
 
 function snakeCase(key: string): string {

@@ -38,22 +38,23 @@ _PUBLIC_TEXT = re.compile(
 )
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
 _EMBEDDED = re.compile(
-    r"://(?:\{[^{}\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
+    r"://(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
     r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)""",
     re.I,
 )
-# A real password may start with `$` or sit between brackets, so there only a likely variable name counts.
-_NAME = (
-    r"(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+"
-    r"|[A-Za-z_. -]*(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)"
-)
-# Text that another program replaces with the secret. `${NAME:-default}` is left out, because it contains one.
+# Text that another program replaces with the secret. Forms with a default are left out, because they contain one.
 _PLACEHOLDER = re.compile(
-    r"[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}]+\}\}|<%=[^%]+%>|\*{3,}"
-    rf"|\$(?:env:)?{_NAME}|\{{{_NAME}\}}|<{_NAME}>|\[{_NAME}\]|__{_NAME}__|@{_NAME}@|%{_NAME}%",
+    r"[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}"
+    r"""|\$?\{\{[^{}'"]+\}\}|<%=[^%'"]+%>|\*{3,}""",
     re.A,
 )
-_LONGEST_PLACEHOLDER = 100
+_NAME = (
+    r"(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+"
+    r"|(?:[A-Za-z_. -]*[_. -]|db|api)?(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)"
+)
+# A real password may have these forms too, so they count only inside other text, and with a likely variable name.
+_VARIABLE = re.compile(rf"\$(?:env:)?{_NAME}|\{{{_NAME}\}}|<{_NAME}>|\[{_NAME}\]|__{_NAME}__|@{_NAME}@|%{_NAME}%", re.A)
+_LONGEST_VARIABLE = 100
 _URL_WITH_TOKEN = re.compile(r"https?://\S+/(?=[A-Za-z]*[0-9])[A-Za-z0-9]{12}")
 _RANDOM = re.compile(r"(?=.*[0-9])((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*")
 
@@ -87,7 +88,7 @@ def names_secret(key: str) -> bool:
 def embedded_secrets(text: str) -> Iterator[str]:
     """Yield the passwords in URLs and connection strings."""
     found = (match[match.lastindex] for match in _EMBEDDED.finditer(text))
-    return (one for one in found if not _holds_no_secret(one))
+    return (one for one in found if not _holds_no_secret(one) and not _is_variable(one))
 
 
 def readable(scalar: object) -> str:
@@ -98,7 +99,11 @@ def readable(scalar: object) -> str:
 
 
 def _holds_no_secret(text: str) -> bool:
-    return bool(_SWITCH.fullmatch(text) or (len(text) <= _LONGEST_PLACEHOLDER and _PLACEHOLDER.fullmatch(text)))
+    return bool(_SWITCH.fullmatch(text) or _PLACEHOLDER.fullmatch(text))
+
+
+def _is_variable(text: str) -> bool:
+    return len(text) <= _LONGEST_VARIABLE and bool(_VARIABLE.fullmatch(text))
 
 
 @functools.lru_cache(4096)
