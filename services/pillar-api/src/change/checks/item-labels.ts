@@ -17,7 +17,7 @@ export function isSecretField(value: Value): boolean {
 }
 
 /**
- * Returns a function that finds the earlier item whose label, and at least one of whose secrets, an edited item has.
+ * Returns a function that finds the earlier item that had an edited item's label and all its secrets, except new ones.
  * @param free the indexes that are not paired yet. Each match is removed from it
  */
 export function createLabelMatcher(
@@ -26,17 +26,18 @@ export function createLabelMatcher(
 ): (item: Value) => Labeled | undefined {
   const traits = before.map((item) => [...traitsOf(item)]);
   const holders = Map.groupBy(traits.flat(), ({ id }) => id);
-  const byLabel = new Map<string | undefined, Labeled & { secrets: Set<string> }>();
+  const held = before.map(secretsOf);
+  const known = new Set(held.flatMap((secrets) => [...secrets]));
+  const byLabel = new Map<string | undefined, Labeled>();
   for (const at of free) {
     const label = traits[at]?.find(({ id }) => holders.get(id)?.length === 1);
-    byLabel.set(label?.id, { at, nameKey: label?.nameKey, secrets: secretsOf(before[at] as Value) });
+    byLabel.set(label?.id, { at, nameKey: label?.nameKey });
   }
   return (item) => {
-    const secrets = secretsOf(item);
+    const secrets = secretsOf(item).intersection(known);
     for (const { id } of secrets.size === 0 ? [] : traitsOf(item)) {
       const found = byLabel.get(id);
-      if (found !== undefined && !found.secrets.isDisjointFrom(secrets) && free.delete(found.at))
-        return found;
+      if (found !== undefined && held[found.at]?.isSupersetOf(secrets) && free.delete(found.at)) return found;
     }
     return undefined;
   };
