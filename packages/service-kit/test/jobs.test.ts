@@ -12,6 +12,7 @@ import {
   startJobs,
 } from '../src/jobs/index.ts';
 import { untilAborted } from '../src/scheduling.ts';
+import { createMetrics } from '../src/telemetry.ts';
 
 /**
  * Freezes the clock.
@@ -51,6 +52,27 @@ function fail(): never {
 const hang = (): Promise<never> => new Promise(() => {});
 
 describe('a job', () => {
+  test('counts as failing between rare rounds, until one succeeds or the job stops', async (t) => {
+    const pass = fakeClock(t);
+    const metrics = createMetrics('test');
+    let isBroken = true;
+    const hourly = { everyMs: 3_600_000, run: () => (isBroken ? fail() : undefined) };
+    await using jobs = startJobs({ kept: hourly, stopped: hourly }, metrics);
+    const failuresAfter = async (ms: number) => {
+      await pass(0);
+      t.mock.timers.tick(ms);
+      await pass(0);
+      return metrics.readFlows().map(({ about, failures }) => `${about} ${failures?.count}`);
+    };
+    await failuresAfter(hourly.everyMs);
+    await failuresAfter(hourly.everyMs);
+    assert.deepEqual(await failuresAfter(hourly.everyMs - 1), ['kept 3', 'stopped 3']);
+    await jobs.stopped.stop();
+    assert.deepEqual(await failuresAfter(0), ['kept 3']);
+    isBroken = false;
+    assert.deepEqual(await failuresAfter(1), []);
+  });
+
   test('runs immediately and after each pause, or starts with a pause', async (t) => {
     const pass = fakeClock(t);
     await using eager = observe({ everyMs: 100 });

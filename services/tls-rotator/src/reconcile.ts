@@ -37,7 +37,7 @@ export async function reconcile(name: string, deps: PassDeps): Promise<number> {
   if (!ingress.metadata.finalizers?.includes(FINALIZER)) await addFinalizer(ingress, deps);
   const draft = await pass(ingress, deps);
   const status = await writeStatus(watches.ingresses.get(name) ?? ingress, draft, deps);
-  deps.telemetry.passEnded();
+  deps.telemetry.passEnded(name);
   // Dropping the old CA may be overdue by now.
   if (keepsOldCa((ingress.status ?? {}) as Status) && !keepsOldCa(status)) return SOON_MS;
   return Math.min(draft.againMs ?? resyncMs, resyncMs);

@@ -7,8 +7,9 @@ import { CONDITIONS, type Status } from './status.ts';
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
-/** How long a failed pass or watch still counts as failing while it waits to be retried. */
-const RETRY_MS = 30_000;
+/** The longest back-offs, during which a failed watch or pass still counts as failing. */
+const WATCH_RETRY_MS = 30_000;
+const PASS_RETRY_MS = 60_000;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
@@ -36,7 +37,7 @@ function watchEvents(
     },
     watchFailed(path, error) {
       broken.inc({ why: error.code });
-      metrics.flow('job', 'watchKubernetes').failed(error, RETRY_MS);
+      metrics.flow('job', 'watchKubernetes').failed(error, WATCH_RETRY_MS);
       logger.warn({ path, code: error.code, err: error }, 'watch failed');
     },
     leaderIs(is) {
@@ -157,7 +158,10 @@ function passEvents(logger: Logger, metrics: Metrics) {
   const condition = metrics.gauge('tls_condition', '1 if the condition is True.', ['ingresstls', 'type']);
   return {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
-    passEnded: () => passes.inc({ outcome: 'ok' }),
+    passEnded(name: string) {
+      passes.inc({ outcome: 'ok' });
+      metrics.flow('rotations', name).recovered();
+    },
     statusIs({ name, status, stages }: { name: string; status: Status; stages: ExpiryStages | undefined }) {
       for (const [state, count] of Object.entries(status.targets ?? {}))
         targets.set({ ingresstls: name, state }, count);
@@ -184,7 +188,7 @@ function passEvents(logger: Logger, metrics: Metrics) {
       logger.warn(facts, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
-      metrics.flow('rotations', name).failed(error, RETRY_MS);
+      metrics.flow('rotations', name).failed(error, PASS_RETRY_MS);
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');
     },
     /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */

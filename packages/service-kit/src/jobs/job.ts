@@ -59,8 +59,6 @@ export type RunningJob = AsyncDisposable & {
 
 const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
-/** A job that pauses for longer than this would still be reported long after its outage had ended. */
-const REPORTED_PAUSE_MS = 30_000;
 /** Node.js fires a timer immediately if its delay is longer than this. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
@@ -114,6 +112,8 @@ export function startJob(job: Job): RunningJob {
     } catch (error) {
       report(error, { inARow: inARow + 1, retryInMs: 0 });
     }
+    // The process may live on, for example as a standby.
+    job.flow?.recovered();
     idle.resolve();
   };
 
@@ -148,7 +148,7 @@ function createReporter(job: Job): (error: unknown, failure: Failure) => void {
   return (error, failure) => {
     try {
       if (failure.inARow === 1) isRowLogged = false;
-      job.flow?.failed(error, Math.min(failure.retryInMs, REPORTED_PAUSE_MS));
+      job.flow?.failed(error, failure.retryInMs);
       job.countFailure?.(error);
       if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
       isRowLogged = true;
