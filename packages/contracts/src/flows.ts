@@ -36,7 +36,8 @@ export const FLOWS = {
   salt_box: {
     what: "Requests on Salt.Box's channel",
     item: 'request',
-    advice: 'The masters got no reply. Check the log of pillar-merger.',
+    advice:
+      'Unless another merger or Salt.Box answered, the masters got no reply. Check the log of pillar-merger.',
   },
   http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
   job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },

@@ -5,7 +5,7 @@ import { kmsError } from './open-secrets.ts';
 import { createOutcomes, type Ended } from './outcomes.ts';
 
 function start() {
-  const world = { nowMs: 1000, dropped: 0, waitingMs: 0, isDown: false, whileSending() {} };
+  const world = { nowMs: 1000, dropped: 0, waiting: [] as number[], isDown: false, whileSending() {} };
   const sent: MinionOutcome[] = [];
   const masters: string[] = [];
   const outcomes = createOutcomes({
@@ -16,7 +16,7 @@ function start() {
       masters.push(...report.served.map(({ master }) => master));
     },
     onDropped: () => void world.dropped++,
-    onWaiting: (ageMs) => void Object.assign(world, { waitingMs: ageMs }),
+    onWaiting: (count) => void world.waiting.push(count),
     nowMs: () => world.nowMs,
   });
   const request = { master: 'm1', pillarenv: 'auto', durationMs: 1 };
@@ -54,9 +54,10 @@ test('outcomes wait for pillar-api, and one that is replaced while it is sent is
   note('web');
   Object.assign(world, { isDown: true, nowMs: 9000 });
   await assert.rejects(outcomes.sendIfDue(), { code: 'unavailable' });
-  assert.equal(world.waitingMs, 8000);
+  assert.deepEqual(world.waiting.splice(0), [1]);
   Object.assign(world, { isDown: false, whileSending: () => note('web', { answer: { clock: 8 } }) });
   await outcomes.sendIfDue();
+  assert.deepEqual(world.waiting, [0, 1], 'the queue has moved, although it is as long as before');
   await outcomes.sendIfDue();
   assert.deepEqual(take(), ['web 7', 'web 8']);
 });

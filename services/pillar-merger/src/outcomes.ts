@@ -39,8 +39,8 @@ export type Outcomes = {
 type Deps = {
   ask(report: z.output<typeof estateNoteOutcomes.request>, call: Call): Promise<unknown>;
   onDropped(): void;
-  /** Called with the age of the backlog after each round. */
-  onWaiting(ageMs: number): void;
+  /** Called with the number of unsent outcomes after each round, and with 0 once the earlier ones are all sent. */
+  onWaiting(count: number): void;
   nowMs?: () => number;
 };
 
@@ -73,6 +73,7 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
     for (let at = 0; at < all.length; at += LIMITS.pageRows)
       await sendPart(all.slice(at, at + LIMITS.pageRows), budgetMs);
     sentUpToMs = beganMs;
+    onWaiting(0);
   }
 
   return {
@@ -94,7 +95,7 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
       try {
         if (!isBusy || !canWait) await send();
       } finally {
-        onWaiting(unsent.size === 0 ? 0 : nowMs() - sentUpToMs);
+        onWaiting(unsent.size);
       }
     },
     send,

@@ -35,7 +35,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ...estateTelemetry(metrics),
     saltBox: saltBoxTelemetry(logger, metrics, counters),
     outcomeDropped: () => metrics.flow('outcomes').dropped(1, 'pillar-api has not taken the earlier ones'),
-    outcomesWait: (ageMs: number) => metrics.flow('outcomes').waiting(ageMs),
+    outcomesWait: (count: number) => metrics.flow('outcomes').waiting(count),
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }
@@ -171,7 +171,7 @@ function saltBoxTelemetry(
       ),
     dropped(why: Dropped, facts: object) {
       messages.inc({ outcome: why });
-      // Another merger may have the token, and an unreadable message is not a request.
+      // A missing token is not a drop, because another merger may have it. An unreadable message is not a request.
       if (why === 'overloaded') metrics.flow('salt_box').dropped(1, DROPPED[why]);
       if (why === 'no_token') metrics.flow('salt_box').failed(DROPPED[why]);
       loggerFor(`dropped ${why}`)?.warn(facts, `Salt.Box request dropped: ${DROPPED[why]}`);
