@@ -49,6 +49,11 @@ describe('a webhook that rejects every request', () => {
     });
   }
 
+  test('is still failing if it answers the empty list with another error', async () => {
+    const { send } = connect((ids) => (ids.length === 0 ? 503 : 400));
+    await assert.rejects(send('a'), { code: 'unavailable' });
+  });
+
   test('gets every event, whenever it recovers', async () => {
     for (let last = 1; last <= 20; last += 1) {
       const { send, delivered } = connect((_ids, request) => (request <= last ? 400 : 200));
