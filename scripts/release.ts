@@ -67,6 +67,9 @@ try {
       check: { type: 'boolean' },
     },
   });
+  // Without the `--`, npm keeps the option to itself, and writing a release would look like a check that passed.
+  if (process.env.npm_config_check)
+    throw new Error('npm took --check for itself. Use: npm run release -- --check');
   const { help, archive, folder, runtimes } = values;
   if (runtimes && folder !== undefined)
     throw new Error('--runtimes writes archives, so it cannot be used with --folder');
