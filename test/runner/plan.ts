@@ -6,8 +6,13 @@ import { findObjection, keyOf, type Result, type Results, readResults, suiteOf }
 import { type Forecast, longestFirst } from './schedule.ts';
 import { selectFiles } from './select-files.ts';
 
-/** The files of a batch run side by side. */
-export type Plan = Omit<Forecast, 'waitsForBuild'> & { batches: string[][]; alreadyPassed: number };
+export type Plan = Omit<Forecast, 'waitsForBuild'> & {
+  /** The files of a batch run side by side. */
+  batches: string[][];
+  alreadyPassed: number;
+  /** Returns the seed with which a file last ran in the soak run, unless it passed. */
+  failingSeedOf: (file: string) => number | undefined;
+};
 
 const USUAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
 
@@ -62,6 +67,10 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   return {
     batches: batches.filter((batch) => batch.length > 0),
     alreadyPassed: mine.length - files.length,
+    failingSeedOf(file) {
+      const result = resultOf(file);
+      return result?.suite === 'soak' && result.outcome !== 'passed' ? result.seed : undefined;
+    },
     secondsOf,
     simulatesHosts: (file) => hostFiles.has(file),
   };

@@ -67,6 +67,18 @@ describe('the soak run', () => {
     assert.deepEqual([done.status, done.ran], [0, []]);
   });
 
+  it('keeps the seed of a failure until the file passes with it', async () => {
+    const dependsOnSeed = testFile(`if (process.env['COLONNADE_TEST_SEED'] === '7700000') throw 1;`);
+    await using tree = await fixtureTree({ [A]: dependsOnSeed });
+    await tree.start(['--soak'], { COLONNADE_TEST_SEED: '7700000' }).ended;
+    assert.equal((await tree.run('--soak', '--missing')).status, 1);
+    assert.equal((await checkResults(tree.root)).lines[1], `  ${A}: failed with seed 7700000`);
+
+    await tree.commit({ [A]: testFile() });
+    assert.match((await tree.run('--soak')).stdout, /^seed 7700000 for /mu);
+    assert.doesNotMatch((await tree.run('--soak')).stdout, /7700000/u);
+  });
+
   it('stops at its budget without claiming success', async () => {
     await using tree = await fixtureTree({ [A]: testFile(), [B]: testFile() });
     const first = await tree.run('--soak', '--budget', '0.001');

@@ -5,7 +5,7 @@ import type { Suite } from './options.ts';
 import { type Result, saveResult, suiteOf } from './results.ts';
 import type { FileResult } from './tally.ts';
 
-export type Recorder = (result: FileResult) => Promise<void>;
+export type Recorder = (result: FileResult, seed: number) => Promise<void>;
 
 /** With one of these in NODE_OPTIONS, node:test leaves tests out without reporting them as skipped. */
 const FILTER = /--test[-_](?:name[-_]pattern|skip[-_]pattern|only|rerun[-_]failures)/u;
@@ -13,7 +13,7 @@ const FILTER = /--test[-_](?:name[-_]pattern|skip[-_]pattern|only|rerun[-_]failu
 /** Returns a function that saves a finished file's result. If results would be misleading, says why and saves none. */
 export async function startRecording(
   root: string,
-  { suite, seed }: { suite: Suite; seed: number },
+  suite: Suite,
   report: Report,
 ): Promise<Recorder | undefined> {
   const filter = FILTER.exec(process.env.NODE_OPTIONS ?? '');
@@ -29,7 +29,7 @@ export async function startRecording(
     report('the checkout has uncommitted changes, so these results will not count for a release');
   // One at a time, so that this process never waits for its own lock.
   let saved = Promise.resolve();
-  const save = async (result: FileResult) => {
+  const save = async (result: FileResult, seed: number) => {
     const changes = await digestChanges(root, code.commit);
     // A run that began on other code has loaded parts of both, so its result matches neither.
     if (changes !== code.uncommitted)
@@ -46,8 +46,8 @@ export async function startRecording(
       cpuSeconds: result.processorMs === undefined ? undefined : toSeconds(result.processorMs),
     });
   };
-  return (result) => {
-    saved = saved.then(() => save(result));
+  return (result, seed) => {
+    saved = saved.then(() => save(result, seed));
     return saved;
   };
 }

@@ -12,6 +12,9 @@ const silenceMs = testLimitMs + 30_000;
 
 const preload = new URL('./preload.ts', import.meta.url).href;
 
+/** Returns a module that sets the seed, because `run()` lacks an `env` option in some versions of Node.js 24. */
+const setSeed = (seed: number) => `data:text/javascript,process.env.COLONNADE_TEST_SEED=${Number(seed)}`;
+
 type TestEvent = { name: string; nesting: number };
 
 /** The subset of node:test events that the runner uses. */
@@ -27,8 +30,14 @@ type RunEvent =
 /**
  * Runs one test file in its own process. Never throws: if the file crashes, hangs, exits early or contains no tests,
  * the result includes a failure that says so.
+ * @param seed replaces the seed of the run for this file
  */
-export async function runFile(root: string, file: string, stop: AbortSignal): Promise<FileResult> {
+export async function runFile(
+  root: string,
+  file: string,
+  stop: AbortSignal,
+  seed?: number,
+): Promise<FileResult> {
   const absolute = path.join(root, file);
   const collector = createCollector(absolute);
   const start = Date.now();
@@ -43,6 +52,7 @@ export async function runFile(root: string, file: string, stop: AbortSignal): Pr
       execArgv: [
         `--test-timeout=${testLimitMs}`,
         '--disable-warning=ExperimentalWarning',
+        ...(seed === undefined ? [] : [`--import=${setSeed(seed)}`]),
         `--import=${preload}`,
       ],
     });

@@ -25,6 +25,7 @@ export type Servers = {
 const UNFINISHED = 2;
 
 const requireAll = process.env.COLONNADE_REQUIRE_ALL === '1';
+const givenSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
 const report: Report = (text) => console.error(`colonnade: ${text}`);
 const tally = emptyTally();
 const stopping = new AbortController();
@@ -36,19 +37,16 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   if (process.argv.includes('--help')) return void process.stdout.write(usage);
   countOnExit();
   const start = Date.now();
-  const { options, seed, batches, alreadyPassed, secondsOf, simulatesHosts } = await readCommandLine(
-    root,
-  ).catch((error: Error) => {
-    console.error(error.message);
-    process.exit(1);
-  });
+  const { options, seed, batches, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
+    await readCommandLine(root).catch((error: Error) => {
+      console.error(error.message);
+      process.exit(1);
+    });
   const files = batches.flat();
   if (alreadyPassed > 0) console.log(`leaving out ${alreadyPassed} files that have already passed`);
   hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
   if (files.length === 0) return;
-  const record = options.record
-    ? await startRecording(root, { suite: options.suite, seed }, report)
-    : undefined;
+  const record = options.record ? await startRecording(root, options.suite, report) : undefined;
   const waitsForBuild = await servers.prepare(files, report);
   startFilesInOwnSessions();
 
@@ -59,9 +57,12 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   const runAndPrint = async (file: string) => {
     if (!fitsBudget(file)) return;
     started += 1;
-    const result = await runFile(root, file, stopping.signal);
+    // A fresh seed would probably miss the failing case, and that pass would replace the failure.
+    const ownSeed = givenSeed === undefined ? failingSeedOf(file) : undefined;
+    if (ownSeed !== undefined) console.log(`seed ${ownSeed} for ${file}, which has not passed with it yet`);
+    const result = await runFile(root, file, stopping.signal, ownSeed);
     // An interrupted file has neither passed nor failed, so it keeps its earlier result.
-    if (!stopping.signal.aborted) await record?.(result);
+    if (!stopping.signal.aborted) await record?.(result, ownSeed ?? seed);
     addResult(tally, result);
     printFile(result, `${tally.results.length}/${files.length}`, requireAll);
   };
@@ -111,11 +112,10 @@ async function readCommandLine(root: string) {
 
 /** Returns the seed of the run. In the soak run, also passes it on to the test files. */
 function chooseSeed({ suite }: RunOptions): number {
-  const given = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
-  if (given !== undefined && !/^\d+$/u.test(given))
+  if (givenSeed !== undefined && !/^\d+$/u.test(givenSeed))
     throw new Error('COLONNADE_TEST_SEED must be a whole number');
   if (suite !== 'soak') return usualSeed;
-  const seed = given ?? String(randomInt(1_000_000));
+  const seed = givenSeed ?? String(randomInt(1_000_000));
   process.env.COLONNADE_TEST_SOAK = '1';
   process.env.COLONNADE_TEST_SEED = seed;
   console.log(`seed ${seed}: COLONNADE_TEST_SEED repeats the generated cases`);
