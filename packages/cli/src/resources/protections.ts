@@ -71,7 +71,9 @@ export const PROTECTIONS = [
     summary: 'trust one more user, and keep the protection’s other settings',
     args: {
       ...args,
-      user: { help: 'USER:KIND, where KIND is tasks, inventories or deletions (of minions)' },
+      user: {
+        help: 'USER:KIND, where KIND is tasks, inventories or deletions (of minions); without KIND, all three',
+      },
     },
     options: TOKEN_OPTION,
     examples: [

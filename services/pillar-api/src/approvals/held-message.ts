@@ -30,9 +30,11 @@ export function heldMessage(
 /** The command only adds to the protection, so it reveals no other settings and stays valid when they change. */
 function trustCommand(protection: ProtectionRecord, sender: Person): string {
   const [{ id, sub }] = sender.tokens;
-  return commandLine([
-    ...['colonnade', 'protection', 'trust', protection.id, `${sub}:inventories`],
+  const args = [protection.id, `${sub}:inventories`];
+  const options = [
     ...(knownName(protection, sender) === undefined ? ['--token', id] : []),
     ...['--propose', '--reason', 'Accept its inventories'],
-  ]);
+  ];
+  const words = sub.startsWith('-') ? [...options, '--', ...args] : [...args, ...options];
+  return commandLine(['colonnade', 'protection', 'trust', ...words]);
 }
