@@ -33,8 +33,10 @@ export async function findPython(wanted?: Bundled): Promise<Python> {
   const best = wanted && ((await findInConda(wanted)) ?? (await findInstalled([wanted])));
   const found = best ?? (await findInstalled(versions));
   if (found !== undefined) return found;
+  // The distribution's own Python may be too new for an older Salt.
+  const advice = `install ${wanted === undefined ? '' : 'micromamba, or '}the packages python3-venv and python3-dev`;
   throw new Error(
-    `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; install them with: sudo apt-get install python3-venv python3-dev`,
+    `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; ${advice}`,
   );
 }
 
