@@ -46,8 +46,8 @@ test('an item that keeps its label and its secret is found wherever it is', () =
 
 test('an item that takes over the label of another one, but keeps its own secret, stays in place', () => {
   const on = (port: number, id: string) => ({ port, host: id, ca: contents, pw: { '!sealed': id } });
-  const [before, after] = [80, 81].map((port) => [on(port, 'a'), on(port + 1, 'b')]) as [Value[], Value[]];
-  assert.deepEqual(pairItems(before, after, createBudget()), [0, 1]);
+  const from = (port: number) => [on(port, 'a'), on(port + 1, 'b')];
+  assert.deepEqual(pairItems(from(80), from(81), createBudget()), [0, 1]);
 });
 
 test('named items can all be edited at once, whatever the length of the list', () => {
