@@ -13,7 +13,7 @@ const NO_BROKEN_REFERENCE = /\+ undefined\s+- 'breaks_references'/u;
 export const DIFFERENCES: readonly Difference[] = [
   {
     reason:
-      'The dry run of a scope restore reports a refusal instead of failing, so that a script can preview and then force it.',
+      'As in 0.3.0, the dry run of a scope restore succeeds even if the restore would be refused, so that a script can preview and then force it. The restore itself is still refused.',
     tests: [
       {
         file: PIPELINE,
@@ -35,7 +35,7 @@ export const DIFFERENCES: readonly Difference[] = [
       {
         file: PIPELINE,
         name: 'cannot give a minion more than 100 recipes',
-        error: /did not match .* would have 103 recipes/u,
+        error: /did not match .* would have 103 recipes\/u\. Input:\s+'undefined'/u,
       },
     ],
   },
