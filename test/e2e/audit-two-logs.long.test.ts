@@ -8,8 +8,9 @@ import { fromPlain } from '@colonnade/value';
 import { eventOf, publishList, readIds } from '../../services/audit-sink/test/support.ts';
 import { type ApiWorld, plain, startWorld } from '../../services/pillar-api/test/support.ts';
 import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { installRelease, LAST_RELEASE, RELEASES } from '../upgrade/release.ts';
 
 type Log = 'first' | 'copy';
 type Page = { ids: string[]; cursor: string | null };
@@ -93,8 +94,11 @@ test('a search finishes without gaps or repeats when the first log stops respond
   await assertFinishes(continued).finally(() => signal('copy', 'SIGCONT'));
 });
 
-test('cursors work between this release and the previous one', async () => {
-  const release = await installRelease(LAST_RELEASE);
+test('cursors work between this release and the previous one', () => checkCursors(LAST_RELEASE));
+soakTest('cursors work between this release and 0.3', () => checkCursors(RELEASES['0.3']));
+
+async function checkCursors(commit: string): Promise<void> {
+  const release = await installRelease(commit);
   await using oldProcess = await world.startApi({}, programIn(release, 'pillar-api'));
   const oldApi = createApiClient(oldProcess.url, world.adminToken);
   const [oldCursor, newCursor] = [await readPage(undefined, oldApi), await readPage()];
@@ -107,7 +111,7 @@ test('cursors work between this release and the previous one', async () => {
   for (const begun of [oldCursor, newCursor, ofCopy, await readPage()]) await assertFinishes(begun);
   await startSink('first');
   await assertFinishes(ofCopy, oldApi);
-});
+}
 
 test('earlier records are found while the first host is gone, and after it is replaced', async () => {
   const secret = { name: 'db_password', tgt_type: 'root', value: 'hunter2', is_secret: true };
