@@ -306,7 +306,7 @@ export const HEALTH_CHECKS = {
     kind: 'service',
     needs: ['store'],
     limits: { overdueMs: 120_000, unreportedMs: 60_000 },
-    when: "the states of minions are unknown, because an earlier release of pillar-merger or hook-runner is running, changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
+    when: "the states of minions are unknown, because pillar-merger, hook-runner, NATS's configuration or MongoDB's role is from an earlier release, changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
     alert: 'MinionStatesAreUnknown',
     summary: 'The states of @ are unknown.',
   },

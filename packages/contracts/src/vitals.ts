@@ -70,6 +70,10 @@ export const zVitals = z.object({
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
   salt_box_subscribers: zAmount.optional(),
+  /** Sent only by pillar-merger 0.4.0: the merges that failed because of invalid data. */
+  failed_merges: z
+    .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
+    .optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 

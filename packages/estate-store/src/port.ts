@@ -112,6 +112,11 @@ export interface EstateStore
   noteTokenUse(id: string, atMs: number): Promise<void>;
   /** Stores evidence about minions, without advancing the clock. */
   noteMinions(notes: MinionNotes): Promise<void>;
+  /**
+   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `noteMinions` fails
+   * with `unavailable`. Stores without roles omit this method.
+   */
+  canKeepEvidence?(): Promise<boolean>;
   findIdempotent(scope: string): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
   /** Returns the oldest `limit` rows. */
   readOutbox(limit: number): Promise<readonly OutboxRow[]>;

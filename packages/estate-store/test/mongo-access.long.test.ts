@@ -5,7 +5,7 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
-import { apiRole, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import { apiRole, type Mutation, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
 import { authority, inDays } from '../../../services/tls-rotator/test/pki.ts';
 import { makeAuthority } from '../../../test/support/certificates.ts';
@@ -16,6 +16,7 @@ import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { putMaster, putMinion } from './adapter-suite/harness.ts';
 
 const look = {
   since: undefined,
@@ -132,6 +133,71 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       await assert.rejects(collection.deleteMany({}), { code: 13 }, name);
     }
     await assert.rejects(api.db(database).collection('pillars').drop(), { code: 13 });
+  });
+
+  test("0.4.0's role is enough for everything but the states of minions, until it is updated", async () => {
+    let asksUsers = false;
+    await using mongo = await startReplicaSet({ members: 1, auth: () => asksUsers });
+    const database = nameDatabase();
+    const { privileges } = apiRole(database);
+    const older = privileges.filter(
+      ({ resource }) => !/_(?:minion_states|reports)$/u.test(resource.collection),
+    );
+    {
+      await using client = new MongoClient(mongo.url);
+      await client.db(database).command({ createRole: 'api', privileges: older, roles: [] });
+      await client.db(database).command({ createUser: 'api', pwd: 'api-password', roles: ['api'] });
+      await client.db('admin').command({ createUser: 'root', pwd: 'root-password', roles: ['root'] });
+    }
+    asksUsers = true;
+    await mongo.members[0]?.restart();
+    const options = {
+      url: mongo.url,
+      database,
+      authDatabase: database,
+      user: 'api',
+      password: 'api-password',
+    };
+    await useStore(options);
+
+    await using store = await openMongoStore(options);
+    const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 'ada', atMs: 1 });
+    const web = { master: 'm1', id: 'web' };
+    await write(putMaster('m1'), putMaster('m2'), putMinion('m1', 'web'), putMinion('m2', 'db'));
+    await write({ kind: 'minion.delete', master: 'm2', id: 'db', expect: undefined });
+    await write({ kind: 'master.delete', id: 'm2', expect: undefined });
+    const { clock } = await store.snapshot(look);
+    const note = () => store.noteMinions({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
+    const read = async (of = clock.incarnation) => [
+      await store.canKeepEvidence?.(),
+      (await store.getMinionStates(of, [web]))[0]?.state,
+      await store.countMinionStates(of, { state: 'current' }),
+      await store.findMinionStates(of, { isRejected: true }, 1),
+      await store.getMasterReports(of, ['m1']),
+      await store.getReportedGeneration(of),
+    ];
+    assert.match(await refusal(note()), /^unavailable: .*MongoDB role/u);
+    assert.deepEqual(await read(), [false, undefined, 0, [], [undefined], undefined]);
+
+    const url = new URL(mongo.url);
+    url.pathname = database;
+    await using bus = await startRealBus();
+    const login = { STORE_USER: 'api', STORE_PASSWORD: 'api-password', STORE_AUTH_DATABASE: database };
+    await using health = await startHealthApi(bus, { STORE_URL: url.href, ...login });
+    await health.untilNamed('minion_states', /MongoDB role doesn't cover .*updateRole/u);
+    assert.doesNotMatch(await health.lines(), /The store is unreachable/u);
+    const headers = { authorization: `Bearer ${health.token}` };
+    assert.match(await (await fetch(`${health.api.url}/minions`, { headers })).text(), /"state":"unknown"/u);
+
+    await using root = new MongoClient(mongo.url, { auth: { username: 'root', password: 'root-password' } });
+    await root.db(database).command({ updateRole: 'api', privileges });
+    assert.equal(await store.canKeepEvidence?.(), true);
+    await note();
+    assert.deepEqual((await read()).slice(0, 3), [true, 'current', 1]);
+    const isCleared = async () => !/MongoDB role/u.test(await health.lines());
+    await waitFor('the problem to clear', isCleared, { limitMs: 120_000, everyMs: 500 });
+    await write({ kind: 'minion.delete', ...web, expect: undefined });
+    assert.equal(await store.countMinionStates(clock.incarnation, { state: 'current' }), 0);
   });
 
   test('TLS requires a certificate from the given CA, and health reports its expiry and a filling disk', async (t) => {

@@ -1,5 +1,5 @@
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, connectService } from '@colonnade/bus';
+import { type Bus, connectService, type ServedService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
 import { placeOf } from '@colonnade/estate-store/settings';
@@ -187,7 +187,8 @@ export async function createPillarApi(
   });
   const memberships = createMembershipRepair(estate, events.membershipsSettled);
   const generator = createGenerator(store, { estate, kms, auditor });
-  const evidence = watchEvidence({ store, bus });
+  let served: ServedService | undefined;
+  const evidence = watchEvidence({ store, bus, isRefused: () => served?.isRefused() ?? false });
   const examine = createExaminer({
     evidence,
     findEmergencies: createEmergencySearch(store),
@@ -244,7 +245,7 @@ export async function createPillarApi(
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
-  stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
+  served = stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config, signInSetup.signInSettings?.people);
   const idempotency = createIdempotency(store, kms);

@@ -6,6 +6,7 @@ import { checkBasis, claimsOf, markClaims } from '../rules/claims.ts';
 import { MAX_CHANGED } from '../rules/clock.ts';
 import { createPillars } from './pillars.ts';
 import { createRows } from './rows.ts';
+import { isEvidence } from './table-names.ts';
 import type { Group } from './transaction.ts';
 
 /**
@@ -13,7 +14,14 @@ import type { Group } from './transaction.ts';
  * group.
  */
 export function createTransaction(group: Group): Transaction {
-  const rows = createRows(group.tables, group.within);
+  const all = createRows(group.tables, group.within);
+  const rows: typeof all = {
+    ...all,
+    // A refused operation would abort the transaction that deletes a minion or a master.
+    async delete(table, key) {
+      if (group.rights.toEvidence || !isEvidence(table)) await all.delete(table, key);
+    },
+  };
   const { incarnation } = group.clock;
   return {
     rows,

@@ -6,7 +6,7 @@ import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { checkNotNewer } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
-import { addCollections, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
+import { addCollections, addEvidence, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 import type { Group } from './transaction.ts';
 
 const LOOK_AGAIN_MS = 100;
@@ -30,6 +30,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
   }
   await addCollections(connection.db);
   await addIndexes(connection.db);
+  connection.rights.toEvidence = await addEvidence(connection.db);
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {

@@ -5,7 +5,7 @@ import { masterOf } from '../rules/pillar-target.ts';
 import type { Tables } from './connection.ts';
 import { OTHER_INDEX } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
-import { TABLE_NAMES } from './table-names.ts';
+import { EVIDENCE_TABLES, isEvidence, TABLE_NAMES } from './table-names.ts';
 
 type Keys = Record<string, 1>;
 
@@ -91,7 +91,8 @@ export const NO_KID = '';
  */
 export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
-    for (const table of Object.keys(TABLE_NAMES) as (keyof Tables)[]) await ensureCollection(db, table);
+    for (const table of Object.keys(TABLE_NAMES) as (keyof Tables)[])
+      if (!isEvidence(table)) await ensureCollection(db, table);
     for (const plan of FIRST_INDEXES) await ensureIndex(db, plan);
   },
   async (db) => {
@@ -144,8 +145,6 @@ export async function addCollections(db: Db): Promise<void> {
     'protections',
     'proposals',
     'proposed',
-    'minion_states',
-    'reports',
   ] as const) {
     const name = TABLE_NAMES[table];
     try {
@@ -159,11 +158,28 @@ export async function addCollections(db: Db): Promise<void> {
   }
 }
 
+/**
+ * Creates the collections and indexes for the evidence about minions.
+ * @returns false if the user's role doesn't cover them
+ */
+export async function addEvidence(db: Db): Promise<boolean> {
+  try {
+    for (const table of EVIDENCE_TABLES) {
+      await ensureCollection(db, table);
+      await db.collection(TABLE_NAMES[table]).findOne({ _id: '' as never });
+    }
+    await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionState });
+    await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
+    return true;
+  } catch (thrown) {
+    if (Number((thrown as { code?: unknown }).code) !== UNAUTHORIZED) throw thrown;
+    return false;
+  }
+}
+
 /** Creates the indexes added after schema 7. MongoDB keeps them up to date even when an earlier release writes. */
 export async function addIndexes(db: Db): Promise<void> {
   await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
-  await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionState });
-  await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
   const pillars = db.collection(TABLE_NAMES.pillars);
   const all = await pillars.indexes();
   if (all.some(({ key }) => 'has_outline' in key)) return;

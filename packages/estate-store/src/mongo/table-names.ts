@@ -16,6 +16,10 @@ export const TABLE_KEYS = [
   ] as const),
 ];
 
+/** The evidence about minions. 0.4.0's role doesn't cover these collections, so everything else must work without them. */
+export const EVIDENCE_TABLES = ['minion_states', 'reports'] as const;
+export const isEvidence = (table: string): boolean => EVIDENCE_TABLES.some((one) => one === table);
+
 /** The names of the collections in the database. */
 export const TABLE_NAMES = Object.fromEntries(
   TABLE_KEYS.map((key) => [key, key === 'pillars' ? key : `colonnade_${key}`]),

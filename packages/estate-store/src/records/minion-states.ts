@@ -13,8 +13,11 @@ export type MinionStateRow = {
   /** The last request. A refused inventory has no pillarenv. */
   askedAtMs?: number;
   pillarenv?: string;
-  /** Set while the last request is a failure. `failedTick` is the clock when the failure was stored. */
-  fault?: MinionFault;
+  /**
+   * Set while the last request is a failure. `stray` is a single request for a pillarenv that the minion may not use.
+   * `failedTick` is the clock when the failure was stored.
+   */
+  fault?: MinionFault | 'stray';
   code?: string;
   reason?: string;
   failedAtMs?: number;

@@ -12,7 +12,12 @@ export function applyOutcome(
   if (row.askedAtMs !== undefined && row.askedAtMs > askedAtMs && row.askedAtMs <= nowMs) return row;
   const asked = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
   if ('fault' in outcome) {
-    const { fault, code, reason } = outcome;
+    const { code, reason, pillarenv } = outcome;
+    // A mistyped `pillarenv=` leaves the minion's own pillar alone. A misconfigured minion asks for the same one again.
+    const isNew = pillarenv !== row.pillarenv || (row.fault === 'stray' && askedAtMs === row.askedAtMs);
+    const isStray =
+      code === 'forbidden' && pillarenv !== undefined && isNew && (row.fault ?? 'stray') === 'stray';
+    const fault = isStray ? 'stray' : outcome.fault;
     return withState({ ...asked, fault, code, reason, failedAtMs: askedAtMs, failedTick: tick });
   }
   const served = { servedAtMs: askedAtMs, servedTick: outcome.clock, servedGeneration: outcome.generation };

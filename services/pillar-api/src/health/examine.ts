@@ -40,6 +40,7 @@ import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeSaltBoxListeners } from './judge-salt-box-listeners.ts';
 import { examineMinions, type MinionCounts } from './minion-problems.ts';
+import { judgeOlderMerges } from './older-merges.ts';
 import { expectOptionalServices } from './optional-services.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
@@ -161,6 +162,7 @@ async function examineSurvey(
     ...judgeSaltBox(vitals),
     ...judgeSaltBoxListeners(vitals),
     ...judgeRootKey(vitals),
+    ...judgeOlderMerges(vitals),
     ...judgeBridgeKeys(vitals),
     ...judgeIssuers(vitals),
     ...judgeFailedEvents(vitals),

@@ -7,6 +7,7 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions } from '../minions/states/record.ts';
 import { examineMinions } from './minion-problems.ts';
+import { judgeOlderMerges } from './older-merges.ts';
 
 const HOUR_MS = 3_600_000;
 const IDS = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
@@ -57,6 +58,32 @@ test('failed minions are a problem for a day, and only a warning after an outage
   assert.deepEqual([later.said, later.counts.failed], [[], 27]);
 });
 
+test('a mistyped pillarenv becomes a problem only if the minion asks for it again', async () => {
+  await using world = await start();
+  const refuse = async (pillarenv: string, at_ms: number) => {
+    const refusal = { fault: 'refusal', code: 'forbidden', reason: 'not meant for this minion' } as const;
+    await noteMinions(world.store, {
+      outcomes: [{ master: 'east', id: 'web-10', at_ms, pillarenv, ...refusal }],
+    });
+    const { said, counts } = await world.examine();
+    assert.equal(counts.failed, 1);
+    return said;
+  };
+  const atMs = Date.now() - 1000;
+  assert.deepEqual(await refuse('prdo', atMs), []);
+  assert.deepEqual(await refuse('prdo', atMs), [], 'a report that is sent twice');
+  assert.deepEqual(await refuse('prdo', atMs + 1), ['failed_minions now']);
+  assert.deepEqual(await refuse('other', atMs + 2), ['failed_minions now']);
+});
+
+test('merges that fail on a 0.4.0 merger are reported', () => {
+  const failed = { master: 'east', minion: 'web-1', pillarenv: 'auto', cause: 'app: db does not exist' };
+  assert.deepEqual(judgeOlderMerges([{}, { failed_merges: [] }]), []);
+  const [found] = judgeOlderMerges([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
+  assert.deepEqual([found?.check, found?.problem?.title], ['merges', 'Merges fail for 1 minion']);
+  assert.match(found?.problem?.detail ?? '', /^east\/web-1 \(pillarenv auto\): app: db does not exist\./u);
+});
+
 test('a minion that an earlier release has deleted is not reported', async () => {
   await using world = await start();
   await world.fail('refusal', ['web-10']);
@@ -72,6 +99,7 @@ test('without reports no minion is current, and a lasting gap is a problem', asy
   assert.equal((await world.examine()).counts.current, 1);
   for (const [gap, problems] of [
     [{ kind: 'absent' }, []],
+    [{ kind: 'role' }, ['minion_states soon']],
     [{ kind: 'unreported', forMs: 1000 }, []],
     [{ kind: 'unreported', forMs: 61_000 }, ['minion_states soon']],
     [{ kind: 'overdue', forMs: 130_000 }, ['minion_states soon']],
@@ -93,6 +121,7 @@ test('a master with minions is silent if the store has no recent pillar for it',
   assert.deepEqual(await silent({ afterHours: 23 }), []);
   assert.deepEqual(await silent({ silenceHours: 0 }), []);
   assert.deepEqual(await silent({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
+  assert.deepEqual(await silent({ gap: { kind: 'nats' } }), []);
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }] });
   assert.deepEqual(await silent({ afterHours: 23 }), ['east']);
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });

@@ -50,8 +50,8 @@ export async function examineMinions(
     ),
   ]);
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
-  // An older merger doesn't report which masters it has answered.
-  const isHeard = gap?.kind !== 'older' || !gap.services.includes('pillar-merger');
+  // A master only seems silent if its mergers can't report that they have answered it.
+  const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const silent = isHeard ? await judgeSilentMasters(store, masters, reports, silenceMs, nowMs) : [];
   return {
     findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent],
@@ -162,6 +162,10 @@ function judgeGap(gap: Gap | undefined): Finding[] {
 }
 
 function explainGap(gap: Gap | undefined): string | undefined {
+  if (gap?.kind === 'nats')
+    return `NATS refuses their reports, so failed merges go unnoticed too. Load this release's colonnade.conf with "nats-server --signal reload", or run "colonnade deploy apply". No restart is needed.`;
+  if (gap?.kind === 'role')
+    return `pillar-api's MongoDB role doesn't cover colonnade_minion_states and colonnade_reports, so failed merges go unnoticed too. Run the commands that "node lib/provision.cjs mongo-roles DATABASE" prints, with updateRole instead of createRole. No restart is needed.`;
   if (gap?.kind === 'older')
     return `An earlier release of ${gap.services.join(' and ')} is running, which doesn't report them. Finish the upgrade.`;
   if (gap?.kind === 'overdue')

@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Clock, type MinionFilter, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionPath } from '../estate/estate-events.ts';
@@ -9,7 +10,7 @@ import { checkPut } from '../http/etag.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { addStatus, listWithStatus } from '../minions/states/view.ts';
+import { addStatus, listWithStatus, withoutCause } from '../minions/states/view.ts';
 import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewMinion } from './views.ts';
@@ -20,15 +21,19 @@ import { viewMinion } from './views.ts';
 export function minionRoutes(parts: Parts): readonly Route[] {
   const { estate } = parts;
   const minions = minionsOf(estate);
-  const shown = recordsOf(estate, {
-    what: 'minion',
-    async find({ master, id }: { master: string; id: string }) {
-      const minion = await estate.store.getMinion(master, id);
-      return minion && (await addStatus(parts, [minion]))[0];
-    },
-    view: (minion, incarnation) => ({ ...viewMinion(minion, incarnation), ...minion.status }),
-    target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
-  });
+  const shownTo = ({ access }: Principal) =>
+    recordsOf(estate, {
+      what: 'minion',
+      async find({ master, id }: { master: string; id: string }) {
+        const minion = await estate.store.getMinion(master, id);
+        return minion && (await addStatus(parts, [minion]))[0];
+      },
+      view: (minion, incarnation) => ({
+        ...viewMinion(minion, incarnation),
+        ...(access.whole.has('estate:read') ? minion.status : withoutCause(minion.status)),
+      }),
+      target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
+    });
   const list = (filter: MinionFilter, state: string | undefined) => (page: ReturnType<typeof pageOptions>) =>
     listWithStatus(parts, { ...filter, states: state?.split(',') }, page);
   return [
@@ -61,16 +66,16 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       const { master, search, collection } = input.query;
       if (master !== undefined) await requireMaster(estate, master);
       const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return shown.page(input, input.query, list(filter, input.query.state));
+      return shownTo(input.principal).page(input, input.query, list(filter, input.query.state));
     }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);
       const { collection } = input.query;
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return shown.page(input, input.query, list(filter, input.query.state));
+      return shownTo(input.principal).page(input, input.query, list(filter, input.query.state));
     }),
-    implement('GET /masters/:master/minions/:id', shown.get),
+    implement('GET /masters/:master/minions/:id', (input) => shownTo(input.principal).get(input)),
     implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
       const states = await estate.store.readStates('minions', `${master}/${id}`);
       if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');

@@ -10,7 +10,7 @@ import { noteMinions } from './record.ts';
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
   await using dir = await tempDir('evidence');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  const runner = { nowMs: 0, asked: 0, isDown: false, isDue: false, status: 'finished' };
+  const runner = { nowMs: 0, asked: 0, isDown: false, isRefused: false, isDue: false, status: 'finished' };
   const request = async (endpoint: unknown) => {
     if (runner.isDown) throw new ColonnadeError('unavailable', 'hook-runner does not answer');
     if (endpoint === hooksGenerate) runner.asked += 1;
@@ -18,7 +18,12 @@ test('states are trusted only while generations run and report, and a lost repor
     return { generations: [{ id: 'g1', status: runner.status, failed_count: 0 }] };
   };
   const bus = { listServices: async () => [], request } as unknown as Bus;
-  const evidence = watchEvidence({ store, bus, nowMs: () => runner.nowMs });
+  const evidence = watchEvidence({
+    store,
+    bus,
+    isRefused: () => runner.isRefused,
+    nowMs: () => runner.nowMs,
+  });
   const look = async (change: Partial<typeof runner>) => {
     Object.assign(runner, change);
     await evidence.look(new AbortController().signal);
@@ -29,6 +34,8 @@ test('states are trusted only while generations run and report, and a lost repor
     [await look({}), await look({ nowMs: 5000 }), runner.asked],
     ['unreported', 'unreported', 1],
   );
+  assert.deepEqual([await look({ isRefused: true }), runner.asked], ['nats', 1]);
+  assert.deepEqual([await look({ isRefused: false }), runner.asked], ['unreported', 2]);
   await noteMinions(store, { generation: { id: 'g1', verdicts: [], end: {} } });
   assert.equal(await look({ isDue: true }), undefined);
   assert.equal(await look({ nowMs: 200_000 }), 'overdue');

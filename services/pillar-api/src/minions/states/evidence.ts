@@ -14,11 +14,12 @@ import { noteMinions, readClock } from './record.ts';
 /**
  * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
  * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
- * generation that doesn't come. `unreported`: a generation's report is missing.
+ * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
+ * configuration or MongoDB's role is still that of an earlier release.
  */
 export type Gap =
   | { kind: 'older'; services: readonly string[] }
-  | { kind: 'absent' | 'failed' }
+  | { kind: 'absent' | 'failed' | 'nats' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 
 /** Watches whether the stored states of minions can be trusted. */
@@ -29,22 +30,40 @@ export type StateEvidence = {
   look(signal: AbortSignal): Promise<void>;
 };
 
-type Parts = { store: EstateStore; bus: Pick<Bus, 'listServices' | 'request'>; nowMs?: () => number };
+type Parts = {
+  store: EstateStore;
+  bus: Pick<Bus, 'listServices' | 'request'>;
+  /** Whether NATS refuses the subjects on which reports arrive. */
+  isRefused(): boolean;
+  nowMs?: () => number;
+};
 
 const REPORTERS = ['pillar-merger', 'hook-runner'];
 const BUDGET_MS = 5000;
 /** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
 const ASK_AGAIN_MS = 600_000;
 
-export function watchEvidence({ store, bus, nowMs = () => performance.now() }: Parts): StateEvidence {
+export function watchEvidence({
+  store,
+  bus,
+  isRefused,
+  nowMs = () => performance.now(),
+}: Parts): StateEvidence {
   let gap: Gap | undefined = { kind: 'absent' };
   /** Since when changes have waited while no generation ran, and the last generation at that time. */
   let waiting: { last: string | null; sinceMs: number } | undefined;
   let unreported: { sinceMs: number; askedMs?: number } | undefined;
 
   async function findGap(): Promise<Gap | undefined> {
+    const canKeep = (await store.canKeepEvidence?.()) ?? true;
+    const services = await bus.listServices();
+    if (!canKeep || isRefused()) {
+      // Ask for the missing reports as soon as they can get through.
+      unreported = undefined;
+      return { kind: isRefused() ? 'nats' : 'role' };
+    }
     // A process that was too slow to describe itself seems to have no abilities.
-    const older = (await bus.listServices()).filter(
+    const older = services.filter(
       ({ name, description, abilities }) =>
         REPORTERS.includes(name) && description !== '' && !abilities.includes('outcomes'),
     );

@@ -33,7 +33,7 @@ export function reportRoutes(store: EstateStore): readonly Route[] {
       await noteMinions(store, { generation: { id, verdicts, end } });
       return {};
     }),
-  ];
+  ].map((one) => ({ ...one, mayBeRefused: true }));
 }
 
 /**

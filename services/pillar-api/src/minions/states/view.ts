@@ -61,6 +61,13 @@ export async function listWithStatus(
   return { rows: found, next };
 }
 
+/** A cause can name any pillar of the merge, which a scoped role may not be allowed to see. */
+export function withoutCause(status: MinionStatus): MinionStatus {
+  if (status.error === undefined) return status;
+  const message = 'only a role for the whole estate can see the cause';
+  return { ...status, error: { code: status.error.code, message } };
+}
+
 function viewStatus(row: MinionStateRow | undefined, hasGap: boolean): MinionStatus {
   if (row === undefined) return { state: 'unknown' };
   const { askedAtMs, servedAtMs, pillarenv, code, reason = '', rejectedGeneration } = row;

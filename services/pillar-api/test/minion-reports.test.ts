@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { estateNoteOutcomes, estateTotals, startCall } from '@colonnade/contracts';
+import { watchHealth } from '../../../test/support/health.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { plain, sendPlain, startWorld } from './support.ts';
+
+const PATIENT = { limitMs: 120_000, everyMs: 250 };
+const WEB = '/masters/m1/minions/web';
+const CAUSE = 'shop_db refers to payroll, which does not exist';
+
+const world = await startWorld();
+after(() => world[Symbol.asyncDispose]());
+await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
+await sendPlain(world.admin, 'PUT', WEB, { collections: [] }, { 'if-none-match': '*' });
+const merger = await world.bus.as('pillar-merger');
+
+function reportFailure() {
+  const failure = { fault: 'data', code: 'internal', reason: CAUSE } as const;
+  const outcomes = [{ master: 'm1', id: 'web', at_ms: Date.now(), ...failure }];
+  return merger.request(estateNoteOutcomes, { outcomes, served: [] }, startCall(30_000));
+}
+
+test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes reports after a reload", async () => {
+  const { nats } = world.bus;
+  const file = path.join(path.dirname(nats.logFile), 'nats.conf');
+  const current = await readFile(file, 'utf8');
+  await world.api.kill('SIGTERM');
+  await writeFile(file, current.replaceAll(/"colonnade\.estate\.v1\.note-[^"]*"/gu, ''));
+  await nats.kill('SIGTERM');
+  await nats.restart();
+  await world.api.restart();
+
+  const { lines, untilNamed } = watchHealth(world.api.url, world.adminToken);
+  const runner = await world.bus.as('hook-runner');
+  const askTotals = () => runner.request(estateTotals, {}, startCall(30_000));
+  await askTotals();
+  await untilNamed('minion_states', /The states of minions are unknown\. NATS refuses .* colonnade\.conf/u);
+  await askTotals();
+
+  await writeFile(file, current);
+  process.kill(nats.pid, 'SIGHUP');
+  await waitFor('a report to be taken', reportFailure, PATIENT);
+  assert.equal(plain(await world.admin.call('GET', WEB)).state, 'failed');
+  await waitFor('the problem to clear', async () => !/NATS refuses/u.test(await lines()), PATIENT);
+});
+
+test('a scoped role sees that a minion failed, but not the pillars that the cause names', async () => {
+  await reportFailure();
+  const scoped = await world.scoped([{ role: 'viewer', name_prefixes: ['app_'] }]);
+  for (const url of [WEB, '/minions', '/masters/m1/minions?state=failed']) {
+    const shown = JSON.stringify(plain(await scoped.call('GET', url)), (_, one) =>
+      typeof one === 'bigint' ? Number(one) : one,
+    );
+    assert.match(shown, /"state":"failed"/u);
+    assert.doesNotMatch(shown, /payroll/u);
+  }
+  const viewer = await world.as(['viewer']);
+  assert.deepEqual(plain(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });
+});
