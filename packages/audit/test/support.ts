@@ -60,11 +60,14 @@ export async function readRecords(bus: RealBus): Promise<AuditEvent[]> {
 export async function readMessages(bus: RealBus): Promise<Uint8Array[]> {
   const witness = await bus.witness();
   const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
-  const { messages } = info.json<{ state: { messages: number } }>().state;
+  const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
   const found: Uint8Array[] = [];
-  for (let seq = 1; seq <= messages; seq += 1) {
+  // A record that arrives before the new stream has its consumer is discarded, so the first may not be number 1.
+  for (let seq = Math.max(1, first_seq); seq <= last_seq; seq += 1) {
     const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`, JSON.stringify({ seq }));
-    found.push(Buffer.from(answer.json<{ message: { data: string } }>().message.data, 'base64'));
+    const { message } = answer.json<{ message?: { data: string } }>();
+    if (message === undefined) throw new Error(`record ${seq} cannot be read: ${answer.string()}`);
+    found.push(Buffer.from(message.data, 'base64'));
   }
   await witness.close();
   return found;
