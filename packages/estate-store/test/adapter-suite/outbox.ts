@@ -77,9 +77,9 @@ export function testOutbox(create: h.CreateHarness): void {
         { ...renewed, expiresAtMs: 0 },
         { name: NAME, holder: 'r1', fence: first.fence, expiresAtMs: 0 },
       );
+      assert.deepEqual([await store.getLease(NAME), await store.getLease('none')], [renewed, undefined]);
       await store.releaseLease(NAME, 'r2');
       assert.equal(await store.acquireLease(NAME, 'r2', TTL_MS), undefined, 'only its holder releases it');
-      assert.deepEqual([await store.getLease(NAME), await store.getLease('none')], [renewed, undefined]);
       await store.releaseLease(NAME, 'r1');
       assert.equal((await store.getLease(NAME))?.expiresAtMs, 0);
       const second = await mustAcquire(store, 'r2');
