@@ -29,7 +29,7 @@ import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
-import { provisionRedis } from './servers/redis.ts';
+import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
@@ -163,6 +163,7 @@ export async function startServers(
   });
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
+  await retry(site, 'the Sentinels', () => provisionSentinels(site));
 }
 
 /** The second half of `apply`: streams and services. */

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { checkRedisUsers } from '../src/doctor.ts';
+import { listHealthProblems } from '../src/health-problems.ts';
 import { judgeSwap } from '../src/hosts/checks.ts';
 import type { Installation } from '../src/installation.ts';
 import { withDuration } from '../src/look.ts';
@@ -80,4 +84,18 @@ test('valid tokens that outlive the cap are listed, except the bootstrap token',
   const { ok, warning, detail } = checkTokenLifetimes(tokens, 90, Date.parse('2026-02-01'));
   assert.deepEqual([ok, warning], [true, true]);
   assert.match(detail, /: endless \(1\), long \(2\)$/u);
+});
+
+test("health's problems are warnings, and so is the lack of a report", async () => {
+  const problems = [{ urgency: 'now', title: 'It broke', detail: 'Fix it.', unknown: ['token'] }];
+  await using api = createServer((_, answer) => answer.end(JSON.stringify({ problems })));
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
+  const warning = { check: 'health', ok: true, warning: true };
+  assert.deepEqual(await listHealthProblems(url, Promise.resolve({ apiToken: 'any' } as Installation)), [
+    { ...warning, detail: 'now: It broke. Fix it. Until then, these checks are unknown: token.' },
+  ]);
+  assert.deepEqual(await listHealthProblems(url, Promise.reject(new Error('no sign-in'))), [
+    { ...warning, detail: 'unknown, because pillar-api gave no report: no sign-in' },
+  ]);
 });

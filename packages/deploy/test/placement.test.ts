@@ -9,12 +9,14 @@ import type { Manifest } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
 import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
 import { adviseOnHooks } from '../src/hosts/hooks.ts';
+import { wantedOf } from '../src/hosts/install.ts';
 import type { Installed } from '../src/hosts/installed.ts';
 import { reachableUrlOf } from '../src/hosts/missing.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
 import { type Installation, instancesOf, openInstallation } from '../src/installation.ts';
 import type { Service } from '../src/parts.ts';
 import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
+import { digest, type Files } from '../src/text.ts';
 
 const THREE = 'hosts: [a, b, c]\n';
 
@@ -126,4 +128,19 @@ test('doctor tells a runner that missed an apply from one that was changed by ha
   const current = installedOf(site, 'hook-runner');
   assert.match(adviseOnHooks(site, [...earlier.slice(0, 1), ...current.slice(1)]), /deployed to a: run/u);
   assert.match(adviseOnHooks(site, current), /delete the others/u);
+});
+
+test('a Sentinel keeps running if only its permissions changed', async (t) => {
+  const site = await siteOf(t, THREE);
+  const sentinel = { part: 'sentinel', host: 'a' } as const;
+  const { files, units } = wantedOf(site, sentinel, { folder: '/' });
+  const reloadsAfter = (changed: Files) => {
+    const earlier = { ...files, ...changed };
+    return wantedOf(site, sentinel, { folder: '/' }, { files: earlier, started: digest([earlier, units]) })
+      .reloads;
+  };
+  const fewerRights = { 'users.acl': String(files['users.acl']).replace(' +sentinel|replicas', '') };
+  assert.notEqual(fewerRights['users.acl'], files['users.acl']);
+  assert.equal(reloadsAfter(fewerRights), true);
+  assert.equal(reloadsAfter({ ...fewerRights, 'sentinel.conf': 'older' }), false);
 });

@@ -19,6 +19,9 @@ const FAILOVER =
 const ASK_SENTINEL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|sentinels +subscribe &+switch-master';
 
+/** The ACL rule for a Sentinel's clients, which have no password. */
+export const SENTINEL_CLIENTS = `default reset on nopass ${ASK_SENTINEL}`;
+
 /** The masters that have a Redis user. */
 export const mastersIn = (secrets: Secrets): string[] =>
   globSync('*/users.acl', { cwd: secrets.path('masters') })
@@ -96,7 +99,7 @@ export function sentinelFiles(site: Installation, host: string): Files {
   const given = `${configDir('sentinel')}/sentinel.conf`;
   return {
     ...tlsFiles(site, { part: 'sentinel', host }),
-    'users.acl': `user default reset on nopass ${ASK_SENTINEL}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
+    'users.acl': `user ${SENTINEL_CLIENTS}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
     'sentinel.conf': `${listener(site, 'sentinel')}
 sentinel myid ${sha256(host).slice(0, 40)}
 sentinel resolve-hostnames yes

@@ -32,8 +32,8 @@ export const runtimeOf = (site: Installation, host: string): Runtime =>
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
- * @param found the installed process. If only the NATS permissions differ, `reloads` is set, because a restart would
- * trigger leader elections
+ * @param found the installed process. If only the permissions of NATS or a Sentinel differ, `reloads` is set, because a
+ * restart would trigger leader elections or weaken a quorum
  */
 export function wantedOf(
   site: Installation,
@@ -48,12 +48,13 @@ export function wantedOf(
     digest([{ ...files, ...other }, runtime.definition?.(instance) ?? units]);
   // Redis users are updated without a restart.
   const wanted = digestWith(part === 'redis' ? { 'users.acl': '' } : {});
-  const running = found?.files['nats.conf'] ?? '';
+  const differsOnlyIn = (name: string) => found?.started === digestWith({ [name]: found?.files[name] ?? '' });
   const reloads =
-    part === 'nats' &&
-    runtime.reload !== undefined &&
-    found?.started === digestWith({ 'nats.conf': running }) &&
-    withoutRights(running) === withoutRights(files['nats.conf'] ?? '');
+    (part === 'sentinel' && differsOnlyIn('users.acl')) ||
+    (part === 'nats' &&
+      runtime.reload !== undefined &&
+      differsOnlyIn('nats.conf') &&
+      withoutRights(found?.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? ''));
   return { files, units, wanted, reloads };
 }
 
@@ -71,6 +72,11 @@ export async function install(
   const runtime = runtimeOf(site, host);
   const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
   const name = nameOf(instance);
+  // A Sentinel gets its new permissions from `provisionSentinels`.
+  const reload =
+    part === 'nats'
+      ? `${pathLineOf(site, host, 'nats-server')}${TEST_NATS_CONFIG}; ${runtime.reload?.(name)}`
+      : '';
   const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
@@ -80,7 +86,7 @@ ${makeStateDir(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(name)}; exit; fi
 : >${STARTED}/${name}
-${reloads ? `${pathLineOf(site, host, 'nats-server')}${TEST_NATS_CONFIG}; ${runtime.reload?.(name)}` : runtime.restart(name)}
+${reloads ? reload : runtime.restart(name)}
 echo ${wanted} >${STARTED}/${name}
 echo changed`;
   if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;

@@ -1,5 +1,5 @@
 import { Redis } from 'ioredis';
-import { BRIDGE, redisUsers } from '../config/redis.ts';
+import { BRIDGE, redisUsers, SENTINEL_CLIENTS } from '../config/redis.ts';
 import { hostsOf, type Installation, reachable } from '../installation.ts';
 
 const LOGINS = {
@@ -59,5 +59,13 @@ export async function provisionRedis(site: Installation): Promise<void> {
     if (gone.length === 0) continue;
     await redis.call('ACL', 'DELUSER', ...gone);
     site.say(`${host}: removed the Redis users ${gone.join(', ')}`);
+  }
+}
+
+/** Updates the permissions of every running Sentinel's clients, so that a change needs no restart. */
+export async function provisionSentinels(site: Installation): Promise<void> {
+  for (const host of reachable(site, hostsOf(site, 'sentinel'))) {
+    using sentinel = await connect(site, 'sentinel', host);
+    await sentinel.call('ACL', 'SETUSER', ...SENTINEL_CLIENTS.split(' '));
   }
 }
