@@ -45,11 +45,20 @@ async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): P
 }
 
 async function readView(sentinel: Redis, name: string): Promise<View> {
-  const primary = toServer((await sentinel.call('SENTINEL', 'MASTER', name)) as string[]);
-  const replicas = await sentinel.call('SENTINEL', 'REPLICAS', name).catch((thrown: Error) => {
-    if (!thrown.message.startsWith('NOPERM')) throw thrown;
-  });
-  return { primary, replicas: (replicas as string[][] | undefined)?.map(toServer) };
+  const askIfAllowed = (command: string) =>
+    sentinel.call('SENTINEL', command, name).catch((thrown: Error) => {
+      if (!thrown.message.startsWith('NOPERM')) throw thrown;
+    });
+  const described = (await askIfAllowed('MASTER')) as string[] | undefined;
+  const replicas = (await askIfAllowed('REPLICAS')) as string[][] | undefined;
+  const primary = described === undefined ? await locatePrimary(sentinel, name) : toServer(described);
+  return { primary, replicas: replicas?.map(toServer) };
+}
+
+/** Uses the one command that every merger is allowed. It gives no count, but a failover needs at least one replica. */
+async function locatePrimary(sentinel: Redis, name: string): Promise<Server> {
+  const [ip, port] = (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name)) as string[];
+  return { ip, port, 'num-slaves': '1' };
 }
 
 function toServer(flat: readonly string[]): Server {

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mergerAclRules } from '@colonnade/contracts';
+import { startRedisWithSentinels } from '../../../test/support/redis-sentinels.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { createMemberWatch } from '../src/bridge/members.ts';
+import { createSentinel } from '../src/bridge/redis.ts';
+
+test('Sentinels that may only name the primary count as working, and losing every replica is noticed', async (t) => {
+  await using dir = await tempDir('members');
+  await using redis = await startRedisWithSentinels(dir.path, [
+    `user merger ${mergerAclRules('secret').join(' ')}`,
+  ]);
+  const hosts = redis.sentinels.map(({ host, port }) => ({ host, port }));
+  const sentinels = { hosts, name: redis.name, password: redis.password };
+  const url = redis.servers[0]?.url ?? '';
+  const address = { url, user: 'merger', password: 'secret', caFile: undefined, sentinels };
+  for (const where of hosts) {
+    const admin = createSentinel(address, where);
+    await admin.connect();
+    await admin
+      .call('ACL', 'SETUSER', 'default', '-sentinel|master', '-sentinel|replicas')
+      .finally(() => admin.disconnect());
+  }
+  const watch = createMemberWatch(address);
+  const untilListed = (working: number, faulty: readonly string[]) =>
+    waitFor(
+      `${working} working members`,
+      async () => {
+        await watch.look(t);
+        const down = watch.list().flatMap((one) => (one.fault === null ? [] : one.address));
+        assert.deepEqual([watch.list().length - down.length, down], [working, faulty]);
+        return true;
+      },
+      { limitMs: 60_000, everyMs: 500 },
+    );
+  await untilListed(6, []);
+  await Promise.all(redis.servers.slice(1).map((one) => one.kill('SIGKILL')));
+  await untilListed(4, ['replica 1']);
+});
