@@ -21,7 +21,7 @@ import { type Session, trustAuthority } from '../session.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { apiSettings, variable } from './profiles.ts';
-import { PROMPT_MS, probeServices } from './service-probe.ts';
+import { PROMPT_MS, probeServices, type ServiceProbe } from './service-probe.ts';
 
 const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
@@ -52,12 +52,13 @@ export const status = defineCommand({
     const timeoutMs = Number(secondsIfGiven('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
     await using inspector = await session.inspector(timeoutMs);
     const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
+    const probe = probeServices(inspector, needed, timeoutMs);
     const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults, problems] =
       await Promise.all([
-        probeServices(inspector, needed, timeoutMs),
+        probe,
         inspector.storage(),
         findApiFaults(session, timeoutMs),
-        findProblems(session, inspector, needed, timeoutMs),
+        findProblems(session, inspector, { needed, probe }, timeoutMs),
       ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
@@ -83,10 +84,10 @@ export const status = defineCommand({
 });
 
 /** Asks pillar-api for its problems. Without its report, this runs the checks that need only NATS. */
-async function findProblems(
+export async function findProblems(
   { env, chosen }: Session,
   inspector: Inspector,
-  needed: readonly string[],
+  { needed, probe }: { needed: readonly string[]; probe: Promise<ServiceProbe> },
   timeoutMs: number,
 ): Promise<HealthProblem[]> {
   try {
@@ -112,9 +113,9 @@ async function findProblems(
   if (survey === undefined) return listProblems([unreported('nats', 'vitals', 'streams')]);
   const { streams, consumers, vitals, storageFault } = survey;
   return listProblems([
-    ...judgeProcesses(survey, needed),
+    // The probe waits longer than the survey, so a slow service is not taken for a missing one.
+    ...judgeProcesses({ ...survey, services: (await probe).services }, needed),
     ...(storageFault === undefined ? judgeProvisioned(streams, consumers) : []),
-    ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeStoring(streams, vitals),
     ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeCopies('NATS server', streams),

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Inspector } from '@colonnade/bus';
+import type { Session } from '../session.ts';
+import type { ServiceProbe } from './service-probe.ts';
+import { findProblems } from './status.ts';
+
+test('without pillar-api, each problem is listed once, and a slow service is not missing', async () => {
+  const flows = [{ name: 'refreshes', about: '', drops: { count: 2, cause: 'expired' } }];
+  const survey = {
+    services: [],
+    vitals: [{ service: 'hook-runner', host: 'a', unanswered: [], flows }],
+    streams: [],
+    consumers: [],
+    notes: { placement: [], minimums: {} },
+  };
+  const inspector = { survey: async () => survey } as unknown as Inspector;
+  const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbe);
+  const problems = await findProblems({ env: {} } as Session, inspector, { needed: [], probe }, 1000);
+  const titles = problems.map(({ title }) => title);
+  assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
+  assert.ok(titles.includes('pillar-api does not answer'));
+  assert.ok(!titles.includes('hook-runner does not answer'));
+});
