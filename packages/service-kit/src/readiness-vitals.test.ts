@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createHealth } from './health.ts';
+import { withReadiness } from './readiness-vitals.ts';
+
+test('vitals list a failing check, unless it is optional or the process is shutting down', async () => {
+  const unreadyOf = async ({ isOptional = false, isDraining = false }) => {
+    const health = createHealth();
+    health.addCheck('store', () => Promise.reject(new Error('no primary')), { isOptional });
+    if (isDraining) health.setDraining();
+    const read = withReadiness(health, async () => ({}));
+    await read();
+    await nextTurn();
+    const { unready = [] } = await read();
+    return unready.map(({ check, reason }) => `${check}: ${reason}`);
+  };
+  assert.deepEqual(await unreadyOf({}), ['store: no primary']);
+  assert.deepEqual([await unreadyOf({ isOptional: true }), await unreadyOf({ isDraining: true })], [[], []]);
+});
