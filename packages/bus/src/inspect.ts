@@ -178,8 +178,9 @@ export async function survey(connection: NatsConnection) {
       minimums: {},
     }),
   ]);
-  // Vitals take longer than a ping, so give a busy process a second chance.
-  const second = first.vitals.length < services.length ? await timeVitals(connection) : first;
+  // Vitals take longer than a ping, so give a busy process a second chance. Standbys answer no pings.
+  const active = first.vitals.filter((one) => one.hook_runner?.role !== 'standby');
+  const second = active.length < services.length ? await timeVitals(connection) : first;
   const heard = second.vitals.length > first.vitals.length ? second : first;
   const after = faults.length > 0 ? [] : await orElse(listStreams(connection), []);
   const [fault] = faults;

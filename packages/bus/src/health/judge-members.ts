@@ -25,6 +25,8 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
     const peers = members.filter((one) => one.kind === kind);
     if (fault === null || (kind === 'MongoDB' && peers.length === 1)) return [];
     const working = peers.filter((one) => one.fault === null).length;
+    // Redis needs no majority, and its list can include replicas that were removed long ago.
+    const tooFew = kind === 'Redis' ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
     const hostsThat = (seeIt: boolean) => {
       const isIt = (one: Member) =>
         one.kind === kind && one.address === address && (one.fault === null) === seeIt;
@@ -37,7 +39,7 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
         ? 'Start it, or check its log and its disk.'
         : `It works from ${hostsThat(true)} but not from ${hostsThat(false)}, so check the network between those hosts.`;
     const problem = {
-      urgency: working > peers.length * HEALTH_CHECKS.member.limits.workingShare ? 'soon' : 'now',
+      urgency: working > tooFew ? 'soon' : 'now',
       title: `The ${kind} member ${address} ${fault}`,
       detail: [`Working members: ${working} of ${peers.length}.`, remedy, ADVICE[kind]]
         .filter(Boolean)

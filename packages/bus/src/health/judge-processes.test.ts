@@ -50,6 +50,13 @@ test('a process that sends no vitals makes the checks that need them unknown', (
   assert.ok(problem.unknown?.includes('root_key') && !problem.unknown.includes('references'));
 });
 
+test("a standby's report does not stand in for the leader's", () => {
+  const standby = { service: 'hook-runner', hook_runner: { role: 'standby' } } as Vitals;
+  assert.deepEqual(told(judgeUnreported({ services: [{ name: 'hook-runner' }], vitals: [standby] })), [
+    'soon: Unknown: health cannot read the report of hook-runner',
+  ]);
+});
+
 test('missing evidence gets its own problem only if no other problem explains it', () => {
   const outage = unanswering('The store', 'The store is unreachable', '', ['store']);
   assert.deepEqual(told(withUnknowns([outage], ['store', 'hook-runner'])), [
@@ -86,4 +93,14 @@ test('a member that only one host cannot reach points to the network, and a lost
     'now: The MongoDB member b does not answer',
     'now: The MongoDB member c does not answer',
   ]);
+});
+
+test('Redis needs no majority, so dead or stale replicas are urgent only if no server works', () => {
+  const urgencyOf = (...faults: (string | null)[]) => {
+    const members = faults.map((fault, index) => ({ kind: 'Redis', address: `r${index}`, fault }));
+    return judgeMembers([{ host: 'a', members }])[0]?.problem?.urgency;
+  };
+  const dead = 'does not answer';
+  assert.deepEqual([urgencyOf(null, dead), urgencyOf(null, null, dead, dead, dead)], ['soon', 'soon']);
+  assert.equal(urgencyOf(dead, 'is not in sync with the primary'), 'now');
 });

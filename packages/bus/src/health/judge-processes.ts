@@ -60,9 +60,10 @@ export function judgeMinimums(processes: Processes, minimums: Readonly<Record<st
 }
 
 /** Reports the processes that answer a ping but send no vitals. */
-export function judgeUnreported(processes: Processes): Finding[] {
-  return [...new Set(processes.services.map(({ name }) => name))].flatMap((service) => {
-    const { pinged, reported } = count(processes, service);
+export function judgeUnreported({ services, vitals }: Processes): Finding[] {
+  const active = vitals.filter((one) => one.hook_runner?.role !== 'standby');
+  return [...new Set(services.map(({ name }) => name))].flatMap((service) => {
+    const { pinged, reported } = count({ services, vitals: active }, service);
     if (reported >= pinged) return [];
     const detail = `${quantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
     return unknownState(`the report of ${service}`, detail, ['vitals']);

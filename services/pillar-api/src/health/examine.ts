@@ -81,6 +81,7 @@ export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
   const { store, bus, config } = parts;
   const examineReferences = watchReferences(store, parts.references);
+  const missingInboxes = new Map<string, number>();
   return async (call) => {
     const findings: Finding[] = [];
     let minions: MinionCounts | undefined;
@@ -98,7 +99,9 @@ export function createExaminer(parts: Parts): Examine {
     const askable = survey?.storageFault === undefined ? survey?.services : [];
     const runs = (service: string) => askable?.some(({ name }) => name === service);
     const [subscribers, optional, ...others] = await Promise.all([
-      ask('The store', examineSubscribers(parts)).then((seen) => seen ?? { findings: [], reached: [] }),
+      ask('The store', examineSubscribers(parts, missingInboxes)).then(
+        (seen) => seen ?? { findings: [], reached: [] },
+      ),
       ask('The store', expectOptionalServices(store, survey?.services ?? [])),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       runs('tls-rotator')

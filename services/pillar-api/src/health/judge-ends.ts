@@ -44,15 +44,29 @@ export function judgeEnd(
   };
 }
 
+/** Checks one of the installation's own certificates. Without a lifetime, it counts as long-lived. */
+export function judgeOwnEnd(
+  about: string,
+  endsAtMs: number,
+  { detail = ENDS.own_certificate, lifetimeMs }: { detail?: string; lifetimeMs?: number | undefined },
+): Finding {
+  const { limits } = HEALTH_CHECKS.own_certificate;
+  return judgeEnd('own_certificate', about, endsAtMs, {
+    detail,
+    warnAtMs: nearsEndAt(endsAtMs, lifetimeMs, limits),
+    urgentAtMs: nearsEndAt(endsAtMs, lifetimeMs, { leftMs: limits.urgentMs, leftShare: limits.urgentShare }),
+  });
+}
+
 /** Checks the installation's own certificates. If several share a name, the first to expire is used. */
 export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
   const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
   return Array.from(
     new Map(all.map((one) => [one.name, one])).values(),
     ({ name, is_ca, ends_at_ms, lifetime_ms }) =>
-      judgeEnd('own_certificate', `of ${name}`, ends_at_ms, {
+      judgeOwnEnd(`of ${name}`, ends_at_ms, {
         ...(is_ca && { detail: NEW_CA }),
-        warnAtMs: nearsEndAt(ends_at_ms, lifetime_ms, HEALTH_CHECKS.own_certificate.limits),
+        lifetimeMs: lifetime_ms,
       }),
   );
 }

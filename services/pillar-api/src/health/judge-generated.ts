@@ -1,7 +1,7 @@
 import { quantity } from '@colonnade/contracts';
 import type { Generator } from '../generated/generator.ts';
 import type { Finding } from './finding.ts';
-import { judgeEnd } from './judge-ends.ts';
+import { judgeOwnEnd } from './judge-ends.ts';
 
 /** Reports the values that the last pass could not generate, and when the CAs expire. */
 export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding[] {
@@ -11,7 +11,7 @@ export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding
     return { check: 'generated', about, problem: { urgency: isUrgent ? 'now' : 'soon', title, detail } };
   });
   const roots = (pass?.authorities ?? []).map(({ name, expires_at_ms }) =>
-    judgeEnd('own_certificate', `of the CA ${name}`, expires_at_ms, {
+    judgeOwnEnd(`of the CA ${name}`, expires_at_ms, {
       detail: `Replace it with "colonnade ca rotate ${name}".`,
     }),
   );

@@ -35,5 +35,13 @@ test("one of the installation's own short-lived certificates is a problem only o
     const certificates = [{ name: 'NATS', is_ca: false, ends_at_ms: inDays(left), lifetime_ms: 6 * DAY_MS }];
     return judgeOwnCertificates([{ certificates }])[0]?.problem?.urgency;
   };
-  assert.deepEqual([judge(2), judge(1), judge(-1)], [undefined, 'soon', 'now']);
+  assert.deepEqual([judge(2), judge(1), judge(0.5), judge(-1)], [undefined, 'soon', 'now', 'now']);
+});
+
+test('a long-lived certificate of the installation is urgent in its last week', () => {
+  const judge = (left: number) => {
+    const certificates = [{ name: 'ca', is_ca: true, ends_at_ms: inDays(left), lifetime_ms: 3650 * DAY_MS }];
+    return judgeOwnCertificates([{ certificates }])[0]?.problem?.urgency;
+  };
+  assert.deepEqual([judge(15), judge(8), judge(6)], [undefined, 'soon', 'now']);
 });

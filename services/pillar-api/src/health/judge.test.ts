@@ -109,7 +109,7 @@ test('while the exchange is missing or unreachable, every event since a subscrip
     ['nats://exchange', 'The exchange is unreachable'],
   ]) {
     const parts = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberParts;
-    const { findings, reached } = await examineSubscribers(parts);
+    const { findings, reached } = await examineSubscribers(parts, new Map());
     const places = reached.map(({ reader, handledUntil }) => [reader, handledUntil()]);
     assert.deepEqual([titlesOf(findings), places], [[title], [['the exchange', 5]]]);
   }
@@ -120,9 +120,31 @@ test('the health report and a rejected publisher both learn why an inbox cannot 
   const exchange = { inboxOf: () => inbox, listCopies: async () => [] } as unknown as Exchange;
   const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
   const parts = { store, subscriptions, config: { exchangeUrl: 'nats://a' } } as unknown as SubscriberParts;
-  const { findings } = await examineSubscribers(parts);
+  const { findings } = await examineSubscribers(parts, new Map());
   assert.deepEqual(titlesOf(findings), ['The inbox of billing cannot be read']);
   assert.match(findings[0]?.problem?.detail ?? '', /stream is offline/u);
   const [reader] = await readInboxReaders(parts.store, exchange, { createdMs: 0 } as StreamEnds);
   assert.match(reader?.why ?? '', /stream is offline/u);
+});
+
+test('an inbox that stays missing is a problem, but one that is being created is not', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  // The inbox still belongs to an earlier subscription.
+  const inbox = { readFill: async () => ({ subscription: 'earlier' }) };
+  const exchange = { inboxOf: () => inbox, listCopies: async () => [] };
+  const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
+  const parts = { store, subscriptions, config: { exchangeUrl: 'nats://a' } } as unknown as SubscriberParts;
+  const missingSince = new Map();
+  const titlesAt = async (ms: number, given = parts) => {
+    nowMs = ms;
+    return titlesOf((await examineSubscribers(given, missingSince)).findings);
+  };
+  assert.deepEqual([await titlesAt(0), await titlesAt(20_000)], [[], []]);
+  assert.deepEqual(await titlesAt(60_000), ['The inbox of billing is missing']);
+  const unsubscribed = {
+    ...parts,
+    store: { listServices: async () => ({ rows: [] }) },
+  } as unknown as SubscriberParts;
+  assert.deepEqual([await titlesAt(70_000, unsubscribed), await titlesAt(80_000)], [[], []]);
 });

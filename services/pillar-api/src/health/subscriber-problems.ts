@@ -35,9 +35,13 @@ const SILENT_EXCHANGE = unanswering(
 
 /**
  * Inspects every inbox without changing any.
+ * @param missingSince when each subscription's inbox was first found missing. This function keeps it up to date
  * @throws ColonnadeError `unavailable` if the store is
  */
-export async function examineSubscribers({ store, subscriptions, config }: SubscriberParts): Promise<Seen> {
+export async function examineSubscribers(
+  { store, subscriptions, config }: SubscriberParts,
+  missingSince: Map<string, number>,
+): Promise<Seen> {
   const subscribers = [...(await readSubscribers(store)).values()];
   const reached = subscribers.map((one) => unasked(one, 'the exchange'));
   if (config.exchangeUrl === undefined)
@@ -47,16 +51,22 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
     () => undefined,
   );
   if (exchange === undefined) return { findings: [SILENT_EXCHANGE], reached };
+  const missing = new Set<string>();
   const looks = subscribers.map(async (one): Promise<Seen> => {
-    const unseen = { findings: [], reached: [unasked(one, `the inbox of ${one.service}`)] };
+    const reached = [unasked(one, `the inbox of ${one.service}`)];
     try {
-      return (await examineInbox(one, exchange.inboxOf(one.service), config)) ?? unseen;
+      const found = await examineInbox(one, exchange.inboxOf(one.service), config);
+      if (found !== undefined) return found;
     } catch (thrown) {
-      // The inbox may be in the middle of being created or deleted.
-      return isNotFound(thrown) ? unseen : { ...unseen, findings: [unreadable(one, thrown)] };
+      if (!isNotFound(thrown)) return { reached, findings: [unreadable(one, thrown)] };
     }
+    missing.add(one.id);
+    const sinceMs = missingSince.get(one.id) ?? performance.now();
+    missingSince.set(one.id, sinceMs);
+    return { reached, findings: judgeMissing(one, performance.now() - sinceMs) };
   });
   const seen = await Promise.all(looks);
+  for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
   const copies = await exchange.listCopies().then(
     (streams) => judgeCopies('exchange server', streams),
     (thrown: Error) => [
@@ -78,6 +88,15 @@ function unreadable({ service }: Subscriber, thrown: unknown): Finding {
   const about = `The inbox of ${service}`;
   const detail = `Its subscriber may not be getting events. Check the log of the exchange. The error was: ${(thrown as Error).message}`;
   return unanswering(about, `${about} cannot be read`, detail);
+}
+
+/** An inbox is briefly missing while it is being created or replaced. */
+function judgeMissing({ service }: Subscriber, forMs: number): Finding[] {
+  if (forMs < HEALTH_CHECKS.service.limits.inboxMissingMs) return [];
+  const about = `The inbox of ${service}`;
+  const detail =
+    'Its subscriber gets no events. Check the log of pillar-api to see why it does not create the inbox.';
+  return [unanswering(about, `${about} is missing`, detail)];
 }
 
 /** Returns undefined if the inbox belongs to an earlier subscription. */
