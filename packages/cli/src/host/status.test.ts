@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Inspector } from '@colonnade/bus';
+import { tempDir } from '../../../../test/support/temp.ts';
 import type { Session } from '../session.ts';
 import type { ServiceProbe } from './service-probe.ts';
 import { findProblems } from './status.ts';
@@ -16,7 +17,9 @@ test('without pillar-api, each problem is listed once, and a slow service is not
   };
   const inspector = { survey: async () => survey } as unknown as Inspector;
   const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbe);
-  const problems = await findProblems({ env: {} } as Session, inspector, { needed: [], probe }, 1000);
+  await using home = await tempDir('status');
+  const session = { env: { HOME: home.path }, chosen: {} } as unknown as Session;
+  const problems = await findProblems(session, inspector, { needed: [], probe }, 1000);
   const titles = problems.map(({ title }) => title);
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
   assert.ok(titles.includes('pillar-api does not answer'));
