@@ -1,9 +1,8 @@
-import { permissionsOf, quantity, type SignInSettings } from '@colonnade/contracts';
+import { type Finding, permissionsOf, quantity, type SignInSettings } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
 import { API_TOKEN_PREFIX, CI_PREFIX } from '@colonnade/identity';
 import { isLive, isSignIn } from '../auth/api-token.ts';
 import { holderOf } from '../auth/person.ts';
-import type { Finding } from '../health/finding.ts';
 import type { Person } from './people.ts';
 import { mayApprove } from './plan.ts';
 

@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, type Finding } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion, ProtectionRecord } from '@colonnade/estate-store';
 import { everyRow } from '../estate/estate.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
-import type { Finding } from '../health/finding.ts';
 import { nameOf } from './people.ts';
 import { idPrefixAt, isWaiting, type Proposal, unacknowledged } from './proposal.ts';
 

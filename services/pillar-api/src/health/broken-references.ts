@@ -1,10 +1,9 @@
-import { clipText, minionEnv, parseEnv, quantity } from '@colonnade/contracts';
+import { clipText, type Finding, minionEnv, parseEnv, quantity } from '@colonnade/contracts';
 import { type ChangeKey, type Clock, type EstateStore, splitMinionKey } from '@colonnade/estate-store';
 import { describeBroken } from '../effects/describe.ts';
 import { findAllBroken } from '../effects/effects.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import type { Finding } from './finding.ts';
 
 const DETAIL_CHARS = 1500;
 

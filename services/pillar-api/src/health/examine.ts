@@ -13,8 +13,10 @@ import {
   type Call,
   ColonnadeError,
   type Evidence,
+  type Finding,
   SERVICE_EVENTS_STREAM,
   tlsStatus,
+  unanswering,
   unknownState,
   type Vitals,
   withUnknowns,
@@ -27,7 +29,6 @@ import type { StateEvidence } from '../minions/states/evidence.ts';
 import type { Events } from '../telemetry.ts';
 import { readBacklogs } from './backlogs.ts';
 import { watchReferences } from './broken-references.ts';
-import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';

@@ -2,6 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   clipText,
+  type Finding,
   HEALTH_CHECKS,
   hooksGenerations,
   hooksHistory,
@@ -14,7 +15,6 @@ import {
   type zHookRunView,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import type { Finding } from './finding.ts';
 
 type Run = z.output<typeof zHookRunView>;
 

@@ -1,5 +1,4 @@
-import { type BridgeKeyUse, describeOutdatedKey, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { type BridgeKeyUse, describeOutdatedKey, type Finding, type Vitals } from '@colonnade/contracts';
 
 type Mergers = readonly Pick<Vitals, 'bridge_keys'>[];
 

@@ -1,5 +1,4 @@
-import type { Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import type { Finding, Vitals } from '@colonnade/contracts';
 
 const ADVICE = 'Check that Redis is running, and look at the log and the REDIS settings of pillar-merger.';
 

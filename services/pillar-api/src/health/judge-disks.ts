@@ -1,5 +1,4 @@
-import { HEALTH_CHECKS, unknownState, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { type Finding, HEALTH_CHECKS, unknownState, type Vitals } from '@colonnade/contracts';
 
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;

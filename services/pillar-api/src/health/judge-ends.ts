@@ -1,13 +1,13 @@
 import type { LastBackup } from '@colonnade/bus';
 import {
   type ExpiryStages,
+  type Finding,
   HEALTH_CHECKS,
   nearsEndAt,
   plural,
   quantity,
   type Vitals,
 } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -1,6 +1,5 @@
-import { quantity } from '@colonnade/contracts';
+import { type Finding, quantity } from '@colonnade/contracts';
 import type { Generator } from '../generated/generator.ts';
-import type { Finding } from './finding.ts';
 import { judgeOwnEnd } from './judge-ends.ts';
 
 /** Reports the values that the last pass could not generate, and when the CAs expire. */

@@ -1,5 +1,10 @@
-import { describeIssuerFaults, ISSUER_ADVICE, type IssuerState, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import {
+  describeIssuerFaults,
+  type Finding,
+  ISSUER_ADVICE,
+  type IssuerState,
+  type Vitals,
+} from '@colonnade/contracts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'issuers'>;
 

@@ -1,5 +1,4 @@
-import { explainRootKeyCheck, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { explainRootKeyCheck, type Finding, type Vitals } from '@colonnade/contracts';
 
 const TROUBLES = {
   warning: 'may lose access to its root key',

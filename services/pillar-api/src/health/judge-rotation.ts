@@ -1,5 +1,4 @@
-import { HEALTH_CHECKS, type TlsReport, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { type Finding, HEALTH_CHECKS, type TlsReport, type Vitals } from '@colonnade/contracts';
 import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */

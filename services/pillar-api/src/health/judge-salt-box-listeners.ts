@@ -1,5 +1,4 @@
-import { quantity, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { type Finding, quantity, type Vitals } from '@colonnade/contracts';
 
 /** Reports subscribers of Salt.Box's channel that aren't mergers, because a master accepts whichever reply comes first. */
 export function judgeSaltBoxListeners(

@@ -1,5 +1,4 @@
-import type { Vitals } from '@colonnade/contracts';
-import { type Finding, unanswering } from './finding.ts';
+import { type Finding, unanswering, type Vitals } from '@colonnade/contracts';
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
 export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {

@@ -1,8 +1,7 @@
-import { HEALTH_CHECKS } from '@colonnade/contracts';
+import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
 import { viewTime } from '../estate/view-fields.ts';
 import { isAllowedOrigin } from '../subscriptions/webhook.ts';
 import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
-import type { Finding } from './finding.ts';
 
 /**
  * Reports a webhook that is not receiving events. Only admins may see its URL and errors, so the problem includes

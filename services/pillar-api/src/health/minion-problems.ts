@@ -1,5 +1,6 @@
 import {
   clipText,
+  type Finding,
   HEALTH_CHECKS,
   type HealthReport,
   MINION_FAULTS,
@@ -13,7 +14,6 @@ import { viewTime } from '../estate/view-fields.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions, readClock } from '../minions/states/record.ts';
 import { shownState } from '../minions/states/view.ts';
-import type { Finding } from './finding.ts';
 import { judgeSilentMasters } from './silent-masters.ts';
 
 export type MinionCounts = NonNullable<HealthReport['minions']>;

@@ -1,5 +1,4 @@
-import { clipText, quantity, type Vitals } from '@colonnade/contracts';
-import type { Finding } from './finding.ts';
+import { clipText, type Finding, quantity, type Vitals } from '@colonnade/contracts';
 
 const DETAIL_CHARS = 1500;
 

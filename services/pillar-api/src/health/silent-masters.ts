@@ -1,6 +1,6 @@
+import type { Finding } from '@colonnade/contracts';
 import type { EstateStore, ReportRow } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
-import type { Finding } from './finding.ts';
 
 /**
  * Finds masters that have minions but have not received a pillar for `limitMs`. Salt skips a pillar module that it

@@ -1,14 +1,21 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
 import { judgeStates } from '@colonnade/bus/judge-flows';
 import { judgeCopies } from '@colonnade/bus/judge-streams';
-import { HEALTH_CHECKS, LIMITS, SERVICE_EVENTS_STREAM, unknownState } from '@colonnade/contracts';
+import {
+  describeFill,
+  type Finding,
+  HEALTH_CHECKS,
+  LIMITS,
+  SERVICE_EVENTS_STREAM,
+  unanswering,
+  unknownState,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
 import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
 import { readProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
-import { describeFill, type Finding, unanswering } from './finding.ts';
 import { judgeWebhook } from './judge-webhook.ts';
 import type { Reached } from './unhandled.ts';
 

@@ -1,1 +1,0 @@
-export { describeFill, type Finding, unanswering } from '@colonnade/contracts';
