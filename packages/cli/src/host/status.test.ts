@@ -18,7 +18,7 @@ test('without pillar-api, each problem is listed once, and a slow service is not
   const inspector = { survey: async () => survey } as unknown as Inspector;
   const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbe);
   await using home = await tempDir('status');
-  const session = { env: { HOME: home.path }, chosen: {} } as unknown as Session;
+  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {} } as unknown as Session;
   const problems = await findProblems(session, inspector, { needed: [], probe }, 1000);
   const titles = problems.map(({ title }) => title);
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
