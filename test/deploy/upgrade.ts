@@ -45,8 +45,6 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   const { operator } = site;
   const [a, b] = site.hosts.all;
   const earlier = await listRunningCode(site);
-  const readSentinelUsers = () => a.sh('cat /etc/colonnade/sentinel/users.acl');
-  const sentinelUsers = await readSentinelUsers();
   const [ca, token] = await Promise.all(
     ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
   );
@@ -62,11 +60,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   }
   const failed = statuses.filter((status) => status !== 200);
   t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
-  const output = await upgrade;
-  assert.doesNotMatch(output, /restarted (mongodb|redis)/u);
-  // Each of the three Sentinels restarts once if its users have changed, and for no other reason.
-  const restarts = sentinelUsers === (await readSentinelUsers()) ? 0 : 3;
-  assert.equal(output.match(/restarted sentinel/gu)?.length ?? 0, restarts, output);
+  assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
   assert.equal(await a.sh('grep -rl colonnade/runtime /etc/colonnade; ls /opt/colonnade/runtime; true'), '');
   const current = await listRunningCode(site);
   assert.deepEqual([earlier.size, current.size], [1, 1]);
