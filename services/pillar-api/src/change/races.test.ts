@@ -274,10 +274,10 @@ test('a minion that already has too many recipes can be renamed', async () => {
   const keys = create(
     'web',
     'keys',
-    Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`k${i}`, marker(i)])),
+    Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`k${i}`, marker(i)])),
   );
   await using estate = await openEstate({ ...keys, door: 'automatic' }, putMinion('automatic', 'a', ['web']));
-  await assert.rejects(estate.submit(putMinion('membership', 'b', ['web'])), /101 recipes/u);
+  await assert.rejects(estate.submit(putMinion('membership', 'b', ['web'])), /1,?001 recipes/u);
   const { mutations } = putMinion('minion', 'c', ['web'], 'absent');
   await estate.submit(
     through('minion', ...mutations, { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
