@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { ColonnadeError, minionEnv, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree, type EstateView } from '@colonnade/merge';
+import { markerOf } from '@colonnade/value/outline';
 import { answerMerge, type MergeDeps } from './answer-merge.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
@@ -27,7 +28,7 @@ const view: EstateView = {
 };
 
 /** Starts a merge in which the test decides when the KMS responds and when the audit record is stored. */
-function start() {
+function start(changes: Partial<MergeDeps> = {}) {
   const opened = Promise.withResolvers<void>();
   const stored = Promise.withResolvers<void>();
   const begun = { kms: Promise.withResolvers<void>(), record: Promise.withResolvers<object>() };
@@ -54,7 +55,7 @@ function start() {
   // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
-  const answer = answerMerge(request, deps, startCall(60_000));
+  const answer = answerMerge(request, { ...deps, ...changes }, startCall(60_000));
   answer.then(
     () => (isAnswered = true),
     () => (isAnswered = true),
@@ -96,5 +97,21 @@ describe('the audit record of a merge', () => {
     merge.opened.reject(new ColonnadeError('unavailable', 'no service answers there'));
     merge.stored.reject(new ColonnadeError('bus_unavailable', 'not stored'));
     await assert.rejects(merge.answer, { code: 'kms_unavailable' });
+  });
+});
+
+test("a master is told why pillar-api did not generate a minion's own values", async () => {
+  const value = markerOf('!generate', { type: 'password', per: 'minion', state: { id: 'a'.repeat(12) } });
+  const recipe = { ...secret, value: { $enc: {}, $outline: JSON.stringify({ hidden: false, value }) } };
+  const lacking: EstateView = { ...view, scope: (env) => (env === recipe.pillarenv ? [recipe] : []) };
+  const { answer } = start({
+    estate: {
+      read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(lacking) }),
+    },
+    askGenerate: () => Promise.reject(new ColonnadeError('kms_unavailable', 'crypto-kms is down')),
+  });
+  await assert.rejects(answer, {
+    code: 'unavailable',
+    message: "the minion's own values could not be generated: crypto-kms is down",
   });
 });
