@@ -1,3 +1,3 @@
 import { describePolicies } from './policies-suite.ts';
 
-await describePolicies('3008', { sharesFiles: false });
+await describePolicies('3008', { isThorough: false });

@@ -17,9 +17,9 @@ import { reasonToSkip } from './full-stack.ts';
 const PATIENTLY = { limitMs: 90_000, everyMs: 250 };
 const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
 
-/** @param options.sharesFiles also sends files between two minions, which takes minutes */
-export async function describePolicies(version: '3006' | '3008', { sharesFiles = true } = {}): Promise<void> {
-  describe(`policies ${sharesFiles ? 'and shared files ' : ''}on Salt ${version}`, {
+/** @param options.isThorough also sends large and damaged files, which takes minutes */
+export async function describePolicies(version: '3006' | '3008', { isThorough = true } = {}): Promise<void> {
+  describe(`policies and shared files on Salt ${version}`, {
     skip: await reasonToSkip(),
     timeout: 1_200_000,
   }, () => {
@@ -64,7 +64,7 @@ export async function describePolicies(version: '3006' | '3008', { sharesFiles =
           version,
           install: 'folder',
           minion: 'web-1',
-          ...(sharesFiles && { otherMinion: 'ca-1' }),
+          otherMinion: 'ca-1',
           secrets: { password, identity },
           colonnade: (file) => ({
             master: 'm1',
@@ -151,22 +151,10 @@ export async function describePolicies(version: '3006' | '3008', { sharesFiles =
       assert.equal(await read(home, 'issue'), 'Not loaded\n', text);
     });
 
-    if (!sharesFiles) return;
-
-    test('a large file arrives once, and neither Salt nor Colonnade keeps a readable copy', async () => {
-      // The word's length is a multiple of three, so that its base64 encoding repeats too.
-      const word = randomBytes(12).toString('hex');
-      // Salt 3008 takes many minutes at the maximum size, so give it a file just large enough to need a second call.
-      const content = Buffer.alloc(
-        version === '3008' ? 36 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
-        word,
-      );
+    test("the manual's example shares a file between two minions", async () => {
+      const content = randomBytes(1000);
       await writeFile(path.join(home, 'web-1.pem'), content);
       await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
-      for (const changes of [/"file": "shared/, /"changes": {}/]) {
-        assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
-        assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
-      }
       await followPage('optional/shared-files.md', {
         cwd: home,
         env: {},
@@ -186,6 +174,24 @@ export async function describePolicies(version: '3006' | '3008', { sharesFiles =
       });
       assert.ok(content.equals(await readFile(path.join(home, 'site.pem'))));
       assert.equal((await stat(path.join(home, 'site.pem'))).mode & 0o777, 0o600);
+    });
+
+    if (!isThorough) return;
+
+    test('a large file arrives once, and neither Salt nor Colonnade keeps a readable copy', async () => {
+      // The word's length is a multiple of three, so that its base64 encoding repeats too.
+      const word = randomBytes(12).toString('hex');
+      // Salt 3008 takes many minutes at the maximum size, so give it a file just large enough to need a second call.
+      const content = Buffer.alloc(
+        version === '3008' ? 36 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
+        word,
+      );
+      await writeFile(path.join(home, 'web-1.pem'), content);
+      for (const changes of [/"file": "shared/, /"changes": {}/]) {
+        assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
+        assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
+      }
+      assert.ok(content.equals(await readFile(path.join(home, 'site.pem'))));
       await sh(`grep -rq colonnade-files/1 '${salt.dir}/master/cache/jobs'`);
       const forms = [word, btoa(word), btoa(btoa(word.repeat(3)))].map((form) => `-e '${form}'`).join(' ');
       assert.equal(await sh(`grep -rlsF -D skip ${forms} '${salt.dir}' '${world.stack.dir}' || true`), '');
