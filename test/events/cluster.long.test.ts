@@ -5,6 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
+import { authority, inDays } from '../../services/tls-rotator/test/pki.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { makeAuthority } from '../support/certificates.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
@@ -18,15 +19,15 @@ const ROOT = path.join(import.meta.dirname, '../..');
 /** Sets up the shipped configuration as docs/optional/events.md describes, with its files in `dir`. */
 async function configureExchange(dir: string) {
   await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
-  const authority = await makeAuthority(dir, 'ca');
-  const { certFile, keyFile } = await authority.issue('exchange');
+  const ca = authority(dir, await makeAuthority(dir, 'ca'));
+  const { certFile, keyFile } = ca.issue('exchange', { notAfter: inDays(2) });
   const accounts = await readFile(`${dir}/exchange-accounts.conf`, 'utf8');
   const configText = (await readFile(`${ROOT}/infra/nats/exchange.conf`, 'utf8'))
     .replace('include "exchange-accounts.conf"', () => accounts)
     .replace('/etc/colonnade/nats/tls.crt', certFile)
     .replace('/etc/colonnade/nats/tls.key', keyFile)
     .replace(/store_dir:.*/u, '');
-  return { configText, caFile: authority.certFile };
+  return { configText, caFile: ca.certFile };
 }
 
 test('a three-server exchange with TLS loses nothing when its leader is killed, and health names the lost server', async () => {
