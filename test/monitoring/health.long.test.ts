@@ -377,6 +377,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   await untilNamed('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await untilStatusSays(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
+  await until('the test to reconnect', () => Promise.all([provisioner.ping(), streams.info('EVENTS')]));
   await until('a write', async () => assert.equal((await write()).status, 201));
   await untilGone(/stores nothing|disk|is unreachable|is not responding|does not answer/u);
 });

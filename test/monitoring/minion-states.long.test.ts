@@ -102,6 +102,8 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
   await estate.minion('lab', 'db-7', []);
   const named = /One minion keeps its old policies\..* lab\/db-7 /u;
   await untilNamed('rejected', named);
+  // Otherwise the next change could share a generation with db-7, which would fail too.
+  await untilIdle();
   await estate.pillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'lab' }, 'own', 1n);
   await untilGone(/The last generation failed|The hook 10-veto/u);
   assert.match(await lines(), named);
@@ -236,6 +238,8 @@ test('after a restore, the old states are ignored and every minion is compiled a
   assert.equal((await readHealth()).minions?.last_served_at, null);
   await refresh('db-1');
   await untilStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
+  // A generation reports before it is listed.
+  await untilIdle();
   // The last generation may be a retry, because the mergers started after pillar-api.
   const since = ((await ok(admin, 'GET /generations')).items as Row[]).filter(
     ({ id }) => String(id) > beganAt,
