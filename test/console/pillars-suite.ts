@@ -12,6 +12,8 @@ const ROOT = { tgt_type: 'root' };
 const SITES = { tgt_type: 'collection', collection_id: 'sites' };
 const WWW = `minions/${MASTER}/www-1`;
 const PATIENT = { limitMs: 45_000, everyMs: 100 };
+/** A busy service can miss one health survey, and the console asks for the next one only after a minute. */
+const FEW_SURVEYS = { timeout: 200_000 };
 
 type Row = Record<string, unknown>;
 
@@ -355,7 +357,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await recorded('name=fresh');
       await tab.signIn(world.stack.secrets.adminToken);
       const card = (name: string, text: string | RegExp) =>
-        tab.page.getByRole('region', { name }).getByText(text).first().waitFor();
+        tab.page.getByRole('region', { name }).getByText(text).first().waitFor(FEW_SURVEYS);
       await card('Waiting for you', 'Accept or refuse 1 pending minion');
       await card('Expires', 'The token for intern');
       await card('Unhealthy', 'No minion has received a pillar yet');
@@ -386,7 +388,11 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('Its last request failed, so it got no pillar.');
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
-      await tab.sees('Everything is working');
+      await tab.page
+        .getByText('Everything is working')
+        .filter({ visible: true })
+        .first()
+        .waitFor(FEW_SURVEYS);
       for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
         await ask('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
