@@ -4,9 +4,10 @@ import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { LIMIT_OPTION, showList, textOf } from '../terminal/answers.ts';
+import { LIMIT_OPTION, showPages, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
+import { checkEmptyList, readMinions } from './minion-selection.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 
@@ -131,7 +132,7 @@ export const MINIONS = [
     path: 'minion list',
     summary: 'list minions, and whether each has its current pillar',
     details:
-      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state.',
+      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state. A change counts only once its generation has ended, so run "generation run --wait" before you poll. With --state, the command fails if there is no minion to judge.',
     args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
@@ -145,26 +146,21 @@ export const MINIONS = [
     examples: [
       ['minion list', 'the minions of all masters'],
       ['minion list --search shop', 'by part of the ID'],
-      ['minion list --state behind,failed,rejected', 'the minions that lack their current pillar'],
+      ['minion list --state behind,failed,rejected,unknown', 'those that may lack their current pillar'],
       ['minion list salt-east --collection shop', 'the members of a collection on one master'],
     ],
     run(session, { args: { master }, options: { collection, search, state, limit } }) {
       // Scripts rely on the columns of earlier releases.
       const columns = session.isForPerson || state !== undefined ? COLUMNS_WITH_STATE : COLUMNS;
-      if (master === undefined || search !== undefined)
-        return showList(
-          session,
-          'GET /minions',
-          { query: { master, collection, search, state }, limit },
-          columns,
-        );
-      // Prefer this route, because its audit record names the master.
-      return showList(
-        session,
-        'GET /masters/:master/minions',
-        { params: { master }, query: { collection, state }, limit },
-        columns,
-      );
+      const selection = { master, collection, search, state };
+      let isEmpty = true;
+      const read = async (asked: { limit: number; cursor: string | undefined }) => {
+        const page = await readMinions(session.api(), selection, asked);
+        isEmpty &&= page.items.length === 0;
+        if (isEmpty && page.next_cursor === null) await checkEmptyList(session, selection);
+        return page;
+      };
+      return showPages(session, limit, read, columns);
     },
   }),
   apiCommand('minion move', {

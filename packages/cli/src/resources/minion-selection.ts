@@ -1,0 +1,61 @@
+// Scripts take an empty `minion list --state` as proof that a change has arrived, so it must rest on some minions.
+import type { Answer } from '@colonnade/api-client';
+import { ColonnadeError, LIMITS, permissionsOf } from '@colonnade/contracts';
+import type { Session } from '../session.ts';
+
+type Api = ReturnType<Session['api']>;
+type Selection = Record<'master' | 'collection' | 'search' | 'state', string | undefined>;
+
+export function readMinions(
+  api: Api,
+  { master, search, ...filter }: Selection,
+  { limit, cursor }: { limit: number; cursor: string | undefined },
+): Promise<Answer<'GET /minions'>> {
+  const query = { ...filter, limit: String(limit), cursor };
+  if (master === undefined || search !== undefined)
+    return api.call('GET /minions', { query: { master, search, ...query } });
+  // Prefer this route, because its audit record names the master.
+  return api.call('GET /masters/:master/minions', { params: { master }, query });
+}
+
+/**
+ * Explains why a list is empty, if the reason may not be the one that the user expects. Without `state`, it only warns.
+ * @throws ColonnadeError `not_found` | `forbidden` if there was no minion to judge
+ */
+export async function checkEmptyList({ api, out }: Session, selection: Selection): Promise<void> {
+  const warn = (text: string) => out.note(`warning: ${text}`);
+  const { state } = selection;
+  if (state === undefined)
+    return await requireVisible(api(), selection).catch((thrown: unknown) => {
+      if (!(thrown instanceof ColonnadeError)) throw thrown;
+      warn(thrown.message);
+    });
+  if (!(await hasMinion(api(), { ...selection, state: undefined }))) {
+    await requireVisible(api(), selection);
+    const members = selection.collection === undefined ? '' : ' (--collection selects only direct members)';
+    throw new ColonnadeError('not_found', `no minion matches in any state${members}`);
+  }
+  if (await isScoped(api())) warn('your scoped role may hide other minions');
+  const states = state.split(',');
+  if (!states.includes('behind') || states.includes('unknown')) return;
+  if (await hasMinion(api(), { ...selection, state: 'unknown' }))
+    warn('some minions are unknown, so they may be behind too; add "unknown" to --state');
+}
+
+async function requireVisible(api: Api, { collection: id }: Selection): Promise<void> {
+  if (await isScoped(api))
+    throw new ColonnadeError('forbidden', 'your scoped role shows no matching minion, but there may be some');
+  if (id !== undefined) await api.call('GET /collections/:id', { params: { id } });
+}
+
+async function isScoped(api: Api): Promise<boolean> {
+  return !permissionsOf((await api.call('GET /whoami')).roles).has('estate:read');
+}
+
+/** A page can be empty without being the last. */
+async function hasMinion(api: Api, selection: Selection): Promise<boolean> {
+  let page = await readMinions(api, selection, { limit: 1, cursor: undefined });
+  while (page.items.length === 0 && page.next_cursor !== null)
+    page = await readMinions(api, selection, { limit: LIMITS.pageRows, cursor: page.next_cursor });
+  return page.items.length > 0;
+}
