@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Inspector } from '@colonnade/bus';
+import { ColonnadeError } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Session } from '../session.ts';
 import type { ServiceProbe } from './service-probe.ts';
@@ -24,4 +25,13 @@ test('without pillar-api, each problem is listed once, and a slow service is not
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
   assert.ok(titles.includes('pillar-api does not answer'));
   assert.ok(!titles.includes('hook-runner does not answer'));
+});
+
+test('a failed survey is reported with its cause', async () => {
+  const survey = () => Promise.reject(new ColonnadeError('bus_unavailable', 'NATS has no leader'));
+  await using home = await tempDir('status');
+  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {} } as unknown as Session;
+  const probes = { needed: [], probe: Promise.resolve({} as ServiceProbe) };
+  const [problem] = await findProblems(session, { survey } as unknown as Inspector, probes, 1000);
+  assert.match(String(problem?.detail), /NATS has no leader/u);
 });

@@ -12,6 +12,7 @@ import {
   OPTIONAL_SERVICES,
   RESTART_NATS,
   SERVICES,
+  toColonnadeError,
   unknownState,
 } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
@@ -100,17 +101,16 @@ export async function findProblems(
     if (!(thrown instanceof ColonnadeError)) throw thrown;
   }
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
-  const unreported = (...lacks: Evidence[]) =>
-    unknownState("pillar-api's report", advice, [
-      'store',
-      'exchange',
-      'hook-runner',
-      'tls-rotator',
-      ...lacks,
-    ]);
+  const unreported = (cause?: string, ...lacks: Evidence[]) =>
+    unknownState(
+      "pillar-api's report",
+      cause === undefined ? advice : `${advice} NATS failed too: ${cause}`,
+      ['store', 'exchange', 'hook-runner', 'tls-rotator', ...lacks],
+    );
   // The other probes decide whether a failure of NATS ends the command.
-  const survey = await inspector.survey().catch(() => undefined);
-  if (survey === undefined) return listProblems([unreported('nats', 'vitals', 'streams')]);
+  const survey = await inspector.survey().catch(toColonnadeError);
+  if (survey instanceof ColonnadeError)
+    return listProblems([unreported(survey.message, 'nats', 'vitals', 'streams')]);
   const { streams, consumers, vitals, storageFault } = survey;
   return listProblems([
     // The probe waits longer than the survey, so a slow service is not taken for a missing one.
@@ -119,7 +119,7 @@ export async function findProblems(
     ...judgeStoring(streams, vitals),
     ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
     ...judgeCopies('NATS server', streams),
-    storageFault === undefined ? unreported() : unreported('streams'),
+    storageFault === undefined ? unreported() : unreported(storageFault, 'streams'),
   ]);
 }
 
