@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { HEALTH_CHECKS, nearsEndAt } from '@colonnade/contracts';
 import { daysUntil } from './certificates.ts';
 import { runOn } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
@@ -10,6 +11,7 @@ import { CONFIG_ROOT } from './parts.ts';
 /** `isOwn` marks a file that the operator supplied, which `deploy` cannot renew. */
 export type CertificateFile = { name: string; pem: string; isOwn?: boolean };
 
+const DAY_MS = 86_400_000;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
 /** Prints the certificates in each subfolder, with a line that names the file before each one. */
@@ -28,17 +30,29 @@ export function splitListing(listing: string, dir: string): CertificateFile[] {
   );
 }
 
-/** @throws Error that names the file, if the first certificate to expire has less than `warnDays` left */
-export function checkCertificates(files: readonly CertificateFile[], warnDays: number): string {
-  const all = files.flatMap((file) =>
-    Array.from(file.pem.matchAll(PEM), ([pem]) => ({ ...file, certificate: new X509Certificate(pem) })),
+/**
+ * @throws Error that names the file, if a certificate has less than `warnDays` left. A short-lived one passes until its
+ * renewal is overdue
+ */
+export function checkCertificates(
+  files: readonly CertificateFile[],
+  warnDays: number,
+  nowMs = Date.now(),
+): string {
+  const all = files
+    .flatMap((file) =>
+      Array.from(file.pem.matchAll(PEM), ([pem]) => ({ ...file, certificate: new X509Certificate(pem) })),
+    )
+    .sort((a, b) => +a.certificate.validToDate - +b.certificate.validToDate);
+  if (all[0] === undefined) throw new Error('there are no certificates: run "colonnade deploy apply"');
+  const limits = { leftMs: warnDays * DAY_MS, leftShare: HEALTH_CHECKS.own_certificate.limits.leftShare };
+  const overdue = all.find(
+    ({ certificate: { validFromDate: from, validToDate: to } }) =>
+      nowMs > nearsEndAt(+to, +to - +from, limits),
   );
-  const { name, isOwn, certificate } = all.reduce((a, b) =>
-    a.certificate.validToDate <= b.certificate.validToDate ? a : b,
-  );
+  if (overdue === undefined) return `valid for ${daysUntil(all[0].certificate.validToDate)} more days`;
+  const { name, isOwn, certificate } = overdue;
   const { subject, validToDate, ca } = certificate;
-  const days = daysUntil(validToDate);
-  if (days >= warnDays) return `valid for ${days} more days`;
   const ofDeploy = ca ? 'replace the CA' : 'deploy again to renew it';
   const advice = isOwn ? 'replace that file and deploy again' : ofDeploy;
   throw new Error(`${subject} in ${name} is valid until ${validToDate.toISOString()}: ${advice}`);
