@@ -80,7 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
-          check: none
+          check: rotation
           runbook: docs/optional/tls-rotation.md#status
       - alert: NoTlsRotator
         # tls-rotator is optional, so alert only if it has run before.
@@ -119,7 +119,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "An audit policy was refused. The policy before it stays in force."
-          check: none
+          check: waiting
           runbook: docs/security/audit.md#the-policy
       - alert: AuditBackendFails
         expr: colonnade_audit_sink_failing == 1
@@ -223,6 +223,13 @@ groups:
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Master {{ $labels.about }} has stopped requesting pillars."
+          runbook: docs/reference/health.md
+      - alert: MasterIsLockedOut
+        expr: max by (about) (colonnade_health_problem{check="locked_out"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Redis refuses the user of master {{ $labels.about }}."
           runbook: docs/reference/health.md
       - alert: BridgeKeyIsOutdated
         expr: max by (about) (colonnade_health_problem{check="bridge_key"})

@@ -13,6 +13,13 @@ const NO_BROKEN_REFERENCE = /\+ undefined\s+- 'breaks_references'/u;
 export const DIFFERENCES: readonly Difference[] = [
   {
     reason:
+      'The advice for a service that does not answer also covers a frozen process. Its title is the same.',
+    tests: [
+      { file: 'test/e2e/docs-examples.long.test.ts', name: 'outages.md', error: /Otherwise it is frozen/u },
+    ],
+  },
+  {
+    reason:
       'As in 0.3.0, the dry run of a scope restore succeeds even if the restore would be refused, so that a script can preview and then force it. The restore itself is still refused.',
     tests: [
       {

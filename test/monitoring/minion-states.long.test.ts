@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 import { connectBus } from '@colonnade/bus';
 import { estateNoteOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
-import { startService } from '@colonnade/embedded';
+import { admitMaster, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '../../packages/cli/test/in-process.ts';
 import { ANY, ask, createToken, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
@@ -51,9 +51,13 @@ const untilCurrent = (...minions: string[]) =>
     assert.deepEqual((await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items, []);
   });
 
+function attempt(line: string, token = admin.token) {
+  const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: token };
+  return runInProcess(line.split(' '), { env, cwd: stack.dir });
+}
+
 async function run(line: string): Promise<string> {
-  const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
-  const { code, stdout, stderr } = await runInProcess(line.split(' '), { env, cwd: stack.dir });
+  const { code, stdout, stderr } = await attempt(line);
   assert.equal(code, 0, stderr);
   return stdout;
 }
@@ -94,6 +98,32 @@ test("only a changed collection's members fall behind, and each is current after
   assert.equal((await ask(admin, 'GET /minions?state=late')).status, 422);
 });
 
+test('an empty list of states succeeds only if there were minions to judge', async () => {
+  await estate.collection('empty');
+  await estate.collection('new');
+  await estate.minion('lab', 'new-1', ['new']);
+  const scoped_roles = [{ role: 'viewer', collections: ['web'] }];
+  const team = String((await ok(admin, 'POST /tokens', { sub: 'team', scoped_roles })).token);
+  for (const [options, wanted, note, token] of [
+    ['--state failed --collection web', 0, /^$/u],
+    ['--state failed --collection wbe', 3, /no such collection.*did you mean web/u],
+    ['lba --state failed', 3, /master/u],
+    ['--state failed --collection empty', 3, /no minion matches/u],
+    ['--state failed --search wbe', 3, /no minion matches/u],
+    ['--state failed', 4, /scoped role/u, team],
+    ['--state behind --collection new', 0, /^warning: .*unknown/u],
+    ['--collection wbe', 0, /^warning: .*no such collection/u],
+    ['--collection web', 0, /^warning: .*scoped role/u, team],
+    ['--collection empty', 0, /^$/u],
+  ] as const) {
+    const { code, stderr } = await attempt(`minion list ${options}`, token);
+    assert.equal(code, wanted, `${options}: ${stderr}`);
+    assert.match(stderr, note, options);
+  }
+  await untilIdle();
+  await ok(admin, 'DELETE /masters/lab/minions/new-1', undefined, ANY);
+});
+
 test('a vetoed minion is named until it is accepted, despite other changes and a restart of everything', async () => {
   await run('master set lab --serve generation');
   const hook = path.join(stack.hooksDir, 'policy-generation-node-ready', '10-veto');
@@ -104,6 +134,7 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
   await untilNamed('rejected', named);
   // Otherwise the next change could share a generation with db-7, which would fail too.
   await untilIdle();
+  assert.doesNotMatch(await lines(), /old policies.*old policies/su);
   await estate.pillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'lab' }, 'own', 1n);
   await untilGone(/The last generation failed|The hook 10-veto/u);
   assert.match(await lines(), named);
@@ -246,4 +277,22 @@ test('after a restore, the old states are ignored and every minion is compiled a
   );
   const generations = await Promise.all(since.map(({ id }) => ok(admin, `GET /generations/${id}`)));
   assert.match(generations.map(({ causes }) => causes).join(), /to learn every minion's state/u);
+});
+
+test('a master whose Redis password was changed is named until it is served again', async () => {
+  const credentials = await world.addMaster('west');
+  await estate.minion('west', 'app-1', []);
+  const askOnce = async () => {
+    await using client = world.bridge(credentials);
+    return await client.ask({ minionId: 'app-1', pillarenv: 'auto' });
+  };
+  await admitMaster(stack.redis, { ...credentials, redisAclRules: ['resetpass', '>changed'] });
+  await until('the problem', async () => {
+    await assert.rejects(askOnce);
+    assert.match(await lines(), /Redis refuses the password of the master west\./u);
+  });
+  await untilNamed('locked_out', /master west/u);
+  await admitMaster(stack.redis, credentials);
+  await until('a pillar', async () => assert.ok((await askOnce()).ok));
+  await untilGone(/master west/u);
 });

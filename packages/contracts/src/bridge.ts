@@ -164,6 +164,8 @@ export function mergerAclRules(password: string): readonly string[] {
       'client|id',
       'client|unblock',
       'client|no-evict',
+      // For `health`. Redis cannot allow this without also allowing ACL LOG RESET.
+      'acl|log',
     ],
   ];
   return [

@@ -8,6 +8,8 @@ export type FlowDefinition = {
   /** The things that can be dropped, in the singular. */
   item: string;
   advice: string;
+  /** More advice for particular causes, each with a pattern for the last error. */
+  remedies?: readonly (readonly [cause: RegExp, advice: string])[];
   /** The urgency of a problem under each rule. Anything not listed is `soon`. */
   urgent?: readonly FlowRule[];
   /** How long an item may wait, if that differs from the limit of the `waiting` check. */
@@ -19,12 +21,16 @@ export type FlowRule = 'failing' | 'waiting' | 'dropping';
 const HOUR_MS = 3_600_000;
 const SEE_LOG = 'The log has the details.';
 
+export const REPLACE_MASTER_TOKEN =
+  'Run "colonnade master token create MASTER --save DIR", and replace the token file on the master.';
+
 /** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
 export const FLOWS = {
   merges: {
     what: 'Merges for the master @',
     item: 'request',
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
+    remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN]],
     urgent: ['failing'],
   },
   outcomes: {
@@ -40,6 +46,19 @@ export const FLOWS = {
       'Unless another merger or Salt.Box answered, the masters got no reply. Check the log of pillar-merger.',
   },
   http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
+  store: {
+    what: 'Writes to the store',
+    item: 'write',
+    advice: 'Nothing can be changed until they work again.',
+    remedies: [
+      [
+        /locked/u,
+        'Run "fuser -v" on the file in STORE_PATH, and close the program that is not part of Colonnade.',
+      ],
+      [/full|read-only|denied|I\/O/u, "Check the free space and the permissions of the store's disk."],
+    ],
+    urgent: ['failing'],
+  },
   job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },
   reader: {
     what: 'Messages for @',
@@ -58,6 +77,12 @@ export const FLOWS = {
     item: 'audit record',
     advice: 'Check that NATS is running and that the stream AUDIT has room.',
     urgent: ['waiting', 'dropping'],
+  },
+  audit_policy: {
+    what: 'Changes to the audit policy',
+    item: 'change',
+    advice:
+      'The file is invalid or unreadable, so the previous policy stays in force. Fix it before you restart the service, whose log says what is wrong.',
   },
   audit_backend: {
     what: 'Writes to the audit @',

@@ -1,6 +1,6 @@
 import type { HealthProblem } from './http/overview.ts';
 
-/** What the checks read, by the name that messages use for it. */
+/** The sources that the checks read, and their names in messages. */
 export const EVIDENCE = {
   nats: 'NATS',
   vitals: "the services' own reports",
@@ -109,6 +109,14 @@ export const HEALTH_CHECKS = {
     when: "a master with minions hasn't received a pillar for `MASTER_SILENCE_S` (a day by default), because it has stopped asking or is being refused",
     alert: 'MasterIsSilent',
     summary: 'Master @ has stopped requesting pillars.',
+  },
+  locked_out: {
+    kind: 'service',
+    needs: ['vitals', 'store'],
+    limits: { pastMs: DAY_MS, servedMs: 60_000 },
+    when: "Redis has refused a master's user within {pastMs}, and the master has received no pillar since then or in the last {servedMs}. A missing permission is urgent. A wrong password, or a missing or disabled user, is only a warning, because anyone who can reach Redis can cause the same refusal",
+    alert: 'MasterIsLockedOut',
+    summary: 'Redis refuses the user of master @.',
   },
   bridge_key: {
     kind: 'service',
@@ -265,7 +273,7 @@ export const HEALTH_CHECKS = {
   generation: {
     kind: 'generation',
     needs: ['hook-runner'],
-    when: 'the last generation failed',
+    when: 'the last generation failed, unless `rejected` already names its minions',
     alert: 'GenerationFails',
     summary: 'A generation failed.',
     rule: {
@@ -292,7 +300,7 @@ export const HEALTH_CHECKS = {
     kind: 'service',
     needs: ['store'],
     limits: { failedMs: 86_400_000 },
-    when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion",
+    when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion. The first `forbidden` for a new pillarenv counts as a typo, and is reported only if the minion asks for it again",
     alert: 'MinionsGotNoPillar',
     summary: 'Some minions got no pillar at their last request (@).',
   },
@@ -349,7 +357,7 @@ export const HEALTH_CHECKS = {
       urgentShare: 0.1,
       doctorMs: 30 * DAY_MS,
     },
-    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs}',
+    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}',
     alert: 'OwnCertificateExpires',
     summary: 'The certificate @ expires within 14 days.',
   },
@@ -370,7 +378,8 @@ export const HEALTH_CHECKS = {
   rotation: {
     kind: 'certificate',
     needs: ['tls-rotator'],
-    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status). If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
+    limits: { unfinishedMs: 3_600_000 },
+    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status), or has been unfinished for {unfinishedMs} without being paused, which raises `TlsRotationStuck` instead. If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
     alert: 'TlsRotationNeedsYou',
     summary: 'The rotation of @ waits for a person.',
     rule: {

@@ -19,6 +19,8 @@ export type Finding = {
   problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
   /** The evidence that is missing because of this problem. */
   lacks?: readonly Evidence[];
+  /** A check that says the same in more detail. The finding is left out while that check reports a problem. */
+  repeats?: HealthCheckName;
 };
 
 export const describeFill = (used: number): string => `${Math.floor(100 * used)} % full`;

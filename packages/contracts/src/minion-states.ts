@@ -38,7 +38,7 @@ export const estateNoteOutcomes = defineEndpoint({
   response: z.strictObject({}),
 });
 
-/** What a generation made of a minion. */
+/** A generation's result for one minion. */
 const zMinionVerdict = z.object({
   ...minion,
   /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */

@@ -12,6 +12,14 @@ const zAmount = int({ min: 0 });
 export const zMember = z.object({ kind: z.string(), address: z.string(), fault: z.string().nullable() });
 export type Member = z.infer<typeof zMember>;
 
+/** The last time that Redis refused a master's user. Anyone can cause `password`, but `permission` takes a login. */
+const zRedisRefusal = z.object({
+  master: z.string(),
+  kind: z.enum(['password', 'permission']),
+  at_ms: int(),
+});
+export type RedisRefusal = z.infer<typeof zRedisRefusal>;
+
 /**
  * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
  * more.
@@ -66,6 +74,8 @@ export const zVitals = z.object({
   bridge_keys: z.array(zTimedBridgeKeyUse).optional(),
   /** Sent only by pillar-merger, since 0.4.0: why it cannot use the bridge's Redis. Brief faults are left out. */
   bridge_fault: z.string().optional(),
+  /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
+  redis_refusals: z.array(zRedisRefusal).optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
@@ -94,6 +104,7 @@ export type OwnVitals = Partial<
     | 'root_key'
     | 'bridge_keys'
     | 'bridge_fault'
+    | 'redis_refusals'
     | 'salt_box_fault'
     | 'salt_box_subscribers'
   >

@@ -38,6 +38,7 @@ import { generateRoute } from './generated/generate-route.ts';
 import { createGenerator } from './generated/generator.ts';
 import { createExaminer } from './health/examine.ts';
 import { createOwnVitals } from './health/own-vitals.ts';
+import { watchWrites } from './health/store-writes.ts';
 import { createApp } from './http/app.ts';
 import { createAudit, recordSuppressed } from './http/audit.ts';
 import { createDenialLimit } from './http/denials.ts';
@@ -89,7 +90,7 @@ export async function createPillarApi(
   const events = createEvents(logger, metrics);
   const signInSetup = readSignInSetup(config, events.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
-  const store = stack.use(await openStore(config, logger));
+  const store = stack.use(watchWrites(await openStore(config, logger), metrics));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);

@@ -7,6 +7,7 @@ import type { Refusals } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
 import type { MemberWatch } from './bridge/members.ts';
 import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
+import type { RefusalWatch } from './bridge/redis-refusals.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
 import { type Outcomes, SEND_EVERY_MS } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
@@ -15,6 +16,7 @@ import type { Telemetry } from './telemetry.ts';
 type Parts = {
   bridge: Bridge;
   members: MemberWatch;
+  redisRefusals: RefusalWatch;
   estate: EstateCache;
   masters: MasterWatch;
   refusals: Refusals;
@@ -23,7 +25,8 @@ type Parts = {
 };
 
 /** The jobs that every merger runs. None needs a lease, because Redis delivers each request to one merger. */
-export function mergerJobs({ bridge, members, estate, masters, refusals, outcomes, telemetry }: Parts) {
+export function mergerJobs(parts: Parts) {
+  const { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry } = parts;
   const { session, recovery } = bridge;
   const onRedis = {
     waitsFirst: true,
@@ -59,6 +62,13 @@ export function mergerJobs({ bridge, members, estate, masters, refusals, outcome
       everyMs: 10_000,
       run: members.look,
       logFailure: (error) => telemetry.jobFailed('watchMembers', error),
+    },
+    watchRedisRefusals: {
+      everyMs: 10_000,
+      waitsFirst: true,
+      when: isPrepared,
+      run: redisRefusals.look,
+      logFailure: (error) => telemetry.jobFailed('watchRedisRefusals', error),
     },
     reportOutcomes: {
       everyMs: SEND_EVERY_MS,

@@ -32,6 +32,7 @@ import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createMemberWatch } from './bridge/members.ts';
 import type { RedisAddress } from './bridge/redis.ts';
+import { createRefusalWatch } from './bridge/redis-refusals.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
@@ -78,6 +79,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
   const members = createMemberWatch(redisOf(config));
+  const redisRefusals = createRefusalWatch(redisOf(config), () => bridge.recovery.streams.masters);
   const outcomes = createOutcomes({
     ask: (report, call) => bus.request(estateNoteOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
@@ -86,6 +88,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const readChannels = (): OwnVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.lastingFault(),
+    redis_refusals: redisRefusals.list(),
     ...saltBox?.vitals(),
   });
   const vitals = createMergerVitals(config, readChannels);
@@ -95,9 +98,8 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     openBridge(config, answering, { reader, telemetry, outcomes, vitals, wakeSession }),
   );
   const saltBox = listenToSaltBox(config, answering, { telemetry, outcomes }, work);
-  const jobs = work.use(
-    startJobs(mergerJobs({ bridge, members, estate, masters, refusals, outcomes, telemetry }), metrics),
-  );
+  const jobParts = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
+  const jobs = work.use(startJobs(mergerJobs(jobParts), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   const readVitals = withReadiness(health, vitals.read);

@@ -24,6 +24,7 @@ import { redisForTests } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { addRefresh, forgetConsumer, loadFunctions } from '../src/bridge/functions.ts';
 import { removeDead } from '../src/bridge/recovery.ts';
+import { createRefusalWatch } from '../src/bridge/redis-refusals.ts';
 import { createReplyStore, type StoreReply } from '../src/bridge/replies.ts';
 import { createStreams } from '../src/bridge/streams.ts';
 
@@ -307,4 +308,38 @@ test("the mergers' password is enough to read masters' tokens and to forge repli
   assert.equal(await storeReply({ master: 'm1', entryId, ttlMs: 5000, keepMs: 5000, text }), true);
   const reply = await asked;
   assert.deepEqual(reply.ok && toPlain(reply.pillar), { root: 'forged' });
+});
+
+test('a merger learns which masters Redis refuses, and nothing else from the log', async (t) => {
+  const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
+  const watch = createRefusalWatch(address, () => ['m1', 'gone', 'off']);
+  const look = async () => {
+    await watch.look(t);
+    return watch
+      .list()
+      .map(({ master, kind }) => `${master} ${kind}`)
+      .sort();
+  };
+  await admin.acl('LOG', 'RESET');
+  // Salt still gets its pillars without these.
+  await assert.rejects(master.call('CLIENT', 'ID'), /NOPERM/u);
+  await assert.rejects(master.call('XREAD', 'STREAMS', bridgeRefreshKey('m2'), '0'), /NOPERM/u);
+  for (const name of ['a-password-in-the-wrong-place', masterRedisUser('unregistered')])
+    await assert.rejects(master.auth(name, 'wrong'), /WRONGPASS/u);
+  assert.deepEqual(await look(), []);
+
+  await admin.call('ACL', 'SETUSER', masterRedisUser('off'), ...masterAclRules('off', password), 'off');
+  for (const id of ['gone', 'off'])
+    await assert.rejects(master.auth(masterRedisUser(id), password), /WRONGPASS/u);
+  await admin.acl('SETUSER', masterRedisUser('m1'), '-fcall');
+  await assert.rejects(request(), /NOPERM/u);
+  await admin.acl('SETUSER', masterRedisUser('m1'), '+fcall');
+  await waitFor('the log', async () => (await look()).length > 0);
+  assert.deepEqual(await look(), ['gone password', 'm1 permission', 'off password']);
+  await assert.rejects(merger.acl('LIST'), /NOPERM/u);
+
+  // The user of an earlier release may not read the log.
+  await admin.acl('SETUSER', 'pillar-merger', '-acl|log');
+  assert.deepEqual(await look(), []);
+  await admin.acl('SETUSER', 'pillar-merger', '+acl|log');
 });

@@ -62,9 +62,12 @@ test('a merger answers over TLS with the configured CA, and tells health when th
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
   const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
-  const list = String(await world.admin.call('CLIENT', 'LIST'));
-  const own = list.split('\n').filter((line) => line.includes('user=pillar-merger'));
-  assert.equal(own.length, 2);
+  // The merger briefly opens a third connection to read Redis's ACL log.
+  const own = await waitFor('two connections', async () => {
+    const list = String(await world.admin.call('CLIENT', 'LIST'));
+    const lines = list.split('\n').filter((line) => line.includes('user=pillar-merger'));
+    return lines.length === 2 ? lines : undefined;
+  });
   for (const line of own) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
   await using health = await startHealthApi(world.bus);
   await health.untilNamed(

@@ -3,9 +3,11 @@ import { rename, symlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { recordingWatch } from '../../test/support.ts';
+import { createAuditWatch } from '../event/watch.ts';
 import { openPolicySource, type PolicySource } from './source.ts';
 
 const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
@@ -134,4 +136,18 @@ test('without a file everything is recorded at Metadata', async () => {
   await using at = await prepare();
   await using source = openPolicySource({ file: undefined, strict: true, watch: at.watch });
   assert.deepEqual(source.evaluate(request), { level: 'Metadata', omitStages: [], omitManagedFields: false });
+});
+
+test('health reports a refused policy until a valid file is back, even the same one', async () => {
+  await using at = await prepare();
+  const metrics = createMetrics('pillar-api');
+  const watch = createAuditWatch({ info() {}, warn() {}, error() {} } as unknown as Logger, metrics);
+  await using source = openPolicySource({ file: at.file, strict: false, watch, pollMs: 3_600_000 });
+  const waiting = () => metrics.readFlows().map(({ name }) => name);
+  await rename(at.file, `${at.file}.away`);
+  source.reload();
+  assert.deepEqual(waiting(), ['audit_policy']);
+  await rename(`${at.file}.away`, at.file);
+  source.reload();
+  assert.deepEqual(waiting(), []);
 });

@@ -56,6 +56,11 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
   let text = read(file);
   let evaluator = load(text, strict, watch, file);
 
+  // Forgetting the text makes the next good file count as loaded, even if it is the same as the current policy.
+  const refuse = (error: unknown): void => {
+    text = Buffer.alloc(0);
+    watch.policyRefused({ error });
+  };
   const reload = (): boolean => {
     try {
       state = fingerprintOf(file);
@@ -65,7 +70,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
       evaluator = load(now, strict, watch, file);
       return true;
     } catch (error) {
-      watch.policyRefused({ error });
+      refuse(error);
       return false;
     }
   };
@@ -80,7 +85,10 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     everyMs: pollMs,
     waitsFirst: true,
     run: look,
-    logFailure: (error) => watch.policyRefused({ error }),
+    logFailure(error) {
+      state = '';
+      refuse(error);
+    },
   });
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);

@@ -90,3 +90,11 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
   ]);
   assert.match(String(findings[0]?.problem?.detail), /^Last error: it is down\./u);
 });
+
+test('a revoked token gets its own advice, but only where it belongs to a master', () => {
+  const revoked = { ...failures, error: 'the token was revoked (unauthorized)' };
+  const adviceOf = (name: string) =>
+    String(judgeStates([{ name, about: 'salt', failures: revoked }])[0]?.problem?.detail);
+  assert.match(adviceOf('merges'), /colonnade master token create/u);
+  assert.doesNotMatch(adviceOf('inbox'), /colonnade master token create/u);
+});

@@ -96,7 +96,8 @@ function report(
 ): Finding[] {
   const [first] = seen;
   if (first === undefined) return [];
-  const { what, advice, urgent } = definitionOf(first.name);
+  const { what, advice, remedies, urgent } = definitionOf(first.name);
+  const remedy = remedies?.find(([cause]) => cause.test(why))?.[1];
   const named = (text: string) => text.replaceAll('@', () => first.about);
   const subjects = what.includes('@') ? '' : nameSome(seen.map((one) => one.about));
   const hosts = nameSome(seen.map(({ host }) => host));
@@ -104,7 +105,7 @@ function report(
   const problem = {
     urgency: urgent?.includes(rule) ? 'now' : 'soon',
     title: named(what) + outcome,
-    detail: [why, where, named(advice)].filter(Boolean).join(' '),
+    detail: [why, where, named(advice), remedy].filter(Boolean).join(' '),
   } as const;
   return [{ check: rule, about, problem }];
 }

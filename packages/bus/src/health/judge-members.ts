@@ -2,7 +2,7 @@ import { type Finding, HEALTH_CHECKS, type Member, type Vitals } from '@colonnad
 
 type Observer = Pick<Vitals, 'host' | 'members'>;
 
-const REMOVE_FROM_SENTINELS = 'If it is gone for good, run "SENTINEL RESET *" on each Sentinel.';
+const REMOVE_FROM_SENTINELS = 'If you removed it permanently, run "SENTINEL RESET *" on each Sentinel.';
 const ADVICE: Readonly<Record<string, string>> = {
   MongoDB: 'Without a majority of the members, writes and merges stop.',
   Redis: `If the primary fails and no replica can take over, Salt gets no pillars. ${REMOVE_FROM_SENTINELS}`,
@@ -36,7 +36,7 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
     };
     const remedy =
       hostsThat(true) === ''
-        ? 'Start it, or check its log and its disk.'
+        ? 'Check its log and its disk, then start it, or restart it if it is frozen.'
         : `It works from ${hostsThat(true)} but not from ${hostsThat(false)}, so check the network between those hosts.`;
     const problem = {
       urgency: working > tooFew ? 'soon' : 'now',

@@ -59,3 +59,8 @@ test('a standby is not a second leader, and is mentioned while there is no leade
     /The standby on b should take over within about 30 seconds\. If it doesn't, check its log\.$/u,
   );
 });
+
+test('the advice for a silent service covers a frozen process', () => {
+  for (const { problem } of judgeServices(['pillar-merger', 'crypto-kms'], [], [], []))
+    assert.match(String(problem?.detail), /If it has stopped, start it\..*frozen/u);
+});

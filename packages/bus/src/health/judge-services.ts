@@ -3,8 +3,10 @@ import type { Placement } from '../deploy-notes.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
-const START = 'Start it, or check its log to see why it cannot reach NATS.';
-const START_KMS = 'Start it, or check its log to see why it cannot get its root key or reach NATS.';
+const START =
+  'If it has stopped, start it. Otherwise it is frozen or cannot reach NATS, so check its log and restart it.';
+const START_KMS =
+  'If it has stopped, start it. Otherwise it is frozen, lacks its root key or cannot reach NATS, so check its log and restart it.';
 const WITHOUT_HOOK_RUNNER = `Hooks, generations, refreshes and minion deletions have stopped. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but minions aren't refreshed.`;
 const WITHOUT_LOG = 'Records queue in the AUDIT stream. If it fills up, changes and merges fail.';
 

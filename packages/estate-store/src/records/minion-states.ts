@@ -1,7 +1,7 @@
 import type { MinionFault, MinionStateName } from '@colonnade/contracts';
 
 /**
- * What is known about a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
+ * The known state of a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
  * doesn't advance the clock, copies leave them out, and those of another incarnation are ignored.
  */
 export type MinionStateRow = {

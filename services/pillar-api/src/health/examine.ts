@@ -99,6 +99,7 @@ export function createExaminer(parts: Parts): Examine {
     // Waiting for a stream has used up the call's time budget, so a healthy service would seem unreachable.
     const askable = survey?.storageFault === undefined ? survey?.services : [];
     const runs = (service: string) => askable?.some(({ name }) => name === service);
+    const refusals = survey?.vitals.flatMap((one) => one.redis_refusals ?? []) ?? [];
     const [subscribers, optional, ...others] = await Promise.all([
       ask('The store', examineSubscribers(parts, missingInboxes)).then(
         (seen) => seen ?? { findings: [], reached: [] },
@@ -115,7 +116,11 @@ export function createExaminer(parts: Parts): Examine {
             'The store',
             Promise.all([
               examineReferences(),
-              examineMinions(store, parts.evidence.gap(), 1000 * config.masterSilenceS).then((examined) => {
+              examineMinions(
+                store,
+                { gap: parts.evidence.gap(), refusals },
+                1000 * config.masterSilenceS,
+              ).then((examined) => {
                 minions = examined.counts;
                 return examined.findings;
               }),
@@ -135,10 +140,15 @@ export function createExaminer(parts: Parts): Examine {
     // This process answers too, so no vitals at all means that NATS did not pass the request on.
     if (!survey?.vitals.length) missing.push('vitals');
     if (!runs('hook-runner')) missing.push('hook-runner');
-    const all = withUnknowns(findings, missing);
+    const all = withUnknowns(withoutRepeats(findings), missing);
     parts.events.examined(all);
     return { findings: all, minions, survey };
   };
+}
+
+function withoutRepeats(findings: readonly Finding[]): Finding[] {
+  const reported = new Set(findings.flatMap(({ check, problem }) => (problem ? [check] : [])));
+  return findings.filter(({ repeats }) => repeats === undefined || !reported.has(repeats));
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */

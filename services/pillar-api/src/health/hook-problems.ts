@@ -42,7 +42,8 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
   const said = [last.status === 'failed' && outcome, `Run "colonnade generation get ${last.id}" to see why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
-  return [...problems, { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } }];
+  const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
+  return [...problems, last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */

@@ -1,6 +1,8 @@
 import type { Finding, Vitals } from '@colonnade/contracts';
 
 const ADVICE = 'Check that Redis is running, and look at the log and the REDIS settings of pillar-merger.';
+const OUT_OF_MEMORY =
+  'Redis is out of memory. Find and delete whatever fills it with "redis-cli --bigkeys", or raise maxmemory.';
 
 /**
  * Returns a single finding for all the mergers that cannot use the bridge's Redis. A merger that reports no fault is
@@ -19,6 +21,7 @@ export function judgeBridge(
   const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
   const title = `pillar-merger on ${hosts} cannot use Redis`;
   const effect = isDown ? 'Salt gets no pillars over the bridge.' : 'Salt now depends on the other mergers.';
-  const detail = `${effect} ${ADVICE} Cause: ${failing[0].bridge_fault}`;
+  const cause = failing[0].bridge_fault;
+  const detail = `${effect} ${cause?.includes('OOM ') ? OUT_OF_MEMORY : ADVICE} Cause: ${cause}`;
   return [{ check: 'service', about: 'Redis', problem: { urgency: isDown ? 'now' : 'soon', title, detail } }];
 }

@@ -45,3 +45,15 @@ test('a long-lived certificate of the installation is urgent in its last week', 
   };
   assert.deepEqual([judge(15), judge(8), judge(6)], [undefined, 'soon', 'now']);
 });
+
+test('a rotation that has been unfinished for an hour is a warning, unless it was paused', () => {
+  const judge = (reason: string, hours: number) => {
+    const since = new Date(inDays(-hours / 24)).toISOString();
+    const conditions = [{ type: 'Ready', status: 'False', reason, message: '', since } as const];
+    return judgeRotation({ name: 'common', conditions }).problem?.urgency;
+  };
+  assert.deepEqual(
+    [judge('RollingOut', 2), judge('RollingOut', 0), judge('Paused', 2)],
+    ['soon', undefined, undefined],
+  );
+});

@@ -4,15 +4,24 @@ import { judgeEnd } from './judge-ends.ts';
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNINGS = new Set(['SourceNotYetValid', 'ChainIncomplete', 'CABundleExpired', 'OtherSecretType']);
 
-/** Reports a `Degraded` IngressTLS. The condition's message names the command to run. */
+/** Reports a `Degraded` or unfinished IngressTLS. The condition's message names the command to run. */
 export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): Finding {
   const finding = { check: 'rotation', about: name } as const;
   const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
   // Certificate expiration has its own check.
-  if (degraded === undefined || degraded.reason === 'ExpiresSoon') return finding;
+  if (degraded === undefined || degraded.reason === 'ExpiresSoon')
+    return { ...finding, problem: findUnfinished(name, conditions) };
   const { reason, message: detail } = degraded;
   const title = `The rotation of ${name} needs attention: ${reason}`;
   return { ...finding, problem: { urgency: WARNINGS.has(reason) ? 'soon' : 'now', title, detail } };
+}
+
+function findUnfinished(name: string, conditions: TlsReport['conditions']): Finding['problem'] {
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  if (ready?.status !== 'False' || ready.reason === 'Paused') return undefined;
+  if (Date.now() - Date.parse(ready.since) < HEALTH_CHECKS.rotation.limits.unfinishedMs) return undefined;
+  const title = `The rotation of ${name} has been unfinished since ${ready.since}: ${ready.reason}`;
+  return { urgency: 'soon', title, detail: 'Run "colonnade tls status" to see what it is waiting for.' };
 }
 
 /** Checks when a source expires. An older tls-rotator reports no stages, so its certificates count as long-lived. */

@@ -148,3 +148,10 @@ test('an inbox that stays missing is a problem, but one that is being created is
   } as unknown as SubscriberParts;
   assert.deepEqual([await titlesAt(70_000, unsubscribed), await titlesAt(80_000)], [[], []]);
 });
+
+test('a full Redis is not mistaken for one that has stopped', () => {
+  const bridge_fault = "Redis: OOM command not allowed when used memory > 'maxmemory'.";
+  const [found] = judgeBridge([{ service: 'pillar-merger', host: 'a', bridge_fault }], []);
+  assert.match(String(found?.problem?.detail), /out of memory.*raise maxmemory/u);
+  assert.doesNotMatch(String(found?.problem?.detail), /Check that Redis is running/u);
+});

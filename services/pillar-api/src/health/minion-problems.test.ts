@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import type { MinionFault } from '@colonnade/contracts';
+import type { MinionFault, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Gap } from '../minions/states/evidence.ts';
@@ -32,9 +32,19 @@ async function start() {
     const failure = { master: 'east', at_ms: Date.now(), pillarenv: 'auto', fault, code: 'x', reason: fault };
     return noteMinions(store, { outcomes: ids.map((id) => ({ ...failure, id })) });
   };
-  const examine = async ({ afterHours = 0, silenceHours = 0, gap = undefined as Gap | undefined } = {}) => {
+  const examine = async ({
+    afterHours = 0,
+    silenceHours = 0,
+    gap = undefined as Gap | undefined,
+    refusals = [] as RedisRefusal[],
+  } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
-    const { findings, counts } = await examineMinions(store, gap, silenceHours * HOUR_MS, nowMs);
+    const { findings, counts } = await examineMinions(
+      store,
+      { gap, refusals },
+      silenceHours * HOUR_MS,
+      nowMs,
+    );
     return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
   };
   return { path, store, fail, examine, [Symbol.asyncDispose]: () => owned.disposeAsync() };
@@ -126,4 +136,32 @@ test('a master with minions is silent if the store has no recent pillar for it',
   assert.deepEqual(await silent({ afterHours: 23 }), ['east']);
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });
   assert.deepEqual(await silent({ afterHours: 23 }), []);
+});
+
+test('a master is locked out only if Redis has refused it since its last pillar', async () => {
+  await using world = await start();
+  const servedAtMs = Date.now();
+  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs }] });
+  const judge = async (kind: RedisRefusal['kind'], afterMs: number, more = {}) => {
+    const refusals = [{ master: 'east', kind, at_ms: servedAtMs + afterMs }];
+    return (await world.examine({ afterHours: 1, refusals, ...more })).said;
+  };
+  assert.deepEqual(await judge('password', 10_000), ['locked_out soon']);
+  assert.deepEqual(await judge('permission', 10_000), ['locked_out now']);
+  assert.deepEqual(await judge('password', -10_000), []);
+  assert.deepEqual(await judge('password', 10_000, { afterHours: -1 }), [], 'it has just been served');
+  assert.deepEqual(await judge('password', 10_000, { afterHours: 25 }), []);
+  assert.deepEqual(await judge('password', 10_000, { gap: { kind: 'nats' } }), ['minion_states soon']);
+});
+
+test('minions whose master has a revoked token get the command that replaces it', async () => {
+  await using world = await start();
+  const refusal = { fault: 'refusal', code: 'unauthorized', reason: 'the token was revoked' } as const;
+  await noteMinions(world.store, {
+    outcomes: [{ master: 'east', id: 'web-10', at_ms: Date.now(), ...refusal }],
+  });
+  assert.match(
+    String((await world.examine()).findings[0]?.problem?.detail),
+    /colonnade master token create/u,
+  );
 });

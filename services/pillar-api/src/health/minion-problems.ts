@@ -8,12 +8,15 @@ import {
   type MinionStateName,
   plural,
   quantity,
+  REPLACE_MASTER_TOKEN,
+  type RedisRefusal,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions, readClock } from '../minions/states/record.ts';
 import { shownState } from '../minions/states/view.ts';
+import { judgeLockedOut } from './locked-out-masters.ts';
 import { judgeSilentMasters } from './silent-masters.ts';
 
 export type MinionCounts = NonNullable<HealthReport['minions']>;
@@ -34,7 +37,7 @@ const DETAIL_CHARS = 3000;
  */
 export async function examineMinions(
   store: EstateStore,
-  gap: Gap | undefined,
+  { gap, refusals }: { gap: Gap | undefined; refusals: readonly RedisRefusal[] },
   silenceMs: number,
   nowMs = Date.now(),
 ): Promise<{ findings: Finding[]; counts: MinionCounts }> {
@@ -53,8 +56,9 @@ export async function examineMinions(
   // A master only seems silent if its mergers can't report that they have answered it.
   const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const silent = isHeard ? await judgeSilentMasters(store, masters, reports, silenceMs, nowMs) : [];
+  const lockedOut = isHeard ? judgeLockedOut(masters, reports, refusals, nowMs) : [];
   return {
-    findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent],
+    findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent, ...lockedOut],
     counts: { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) },
   };
 }
@@ -138,7 +142,8 @@ function judgeFailed(fault: MinionFault, sample: Sample): Finding[] {
       `${pillarenv === undefined ? '' : `(pillarenv ${pillarenv})`}: ${reason.replace(/\.$/u, '')}`,
     'failed',
   );
-  const detail = `${named}. ${advice}`;
+  const hasBadToken = sample.rows.some(({ code }) => code === 'unauthorized');
+  const detail = `${named}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN}` : ''}`;
   return [{ ...finding, problem: { urgency, title: title(quantity(sample.count, 'minion')), detail } }];
 }
 

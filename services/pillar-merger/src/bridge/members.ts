@@ -1,8 +1,8 @@
 // Finds out which Redis servers and Sentinels work, so that `colonnade health` notices when a failover no longer could.
-import { addAbortListener } from 'node:events';
 import type { Member } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { createRedis, createSentinel, type RedisAddress } from './redis.ts';
+import { unlessAborted, withConnection } from './short-connection.ts';
 
 type Sentinels = NonNullable<RedisAddress['sentinels']>;
 type Server = Readonly<Record<string, string | undefined>>;
@@ -17,10 +17,7 @@ export function createMemberWatch(address: RedisAddress): MemberWatch {
   return {
     async look({ signal }) {
       if (address.sentinels === undefined) return;
-      // A silent host takes seconds to time out, which must not delay a shutdown.
-      const stopped = Promise.withResolvers<undefined>();
-      using _listener = addAbortListener(signal, () => stopped.resolve(undefined));
-      members = (await Promise.race([findMembers(address, address.sentinels), stopped.promise])) ?? members;
+      members = (await unlessAborted(findMembers(address, address.sentinels), signal)) ?? members;
     },
     list: () => members,
   };
@@ -87,16 +84,6 @@ async function countReplicas(address: RedisAddress, views: readonly View[]): Pro
     (_, index) => `replica ${online.length + index + 1}`,
   );
   return [...online, ...missing.map((name) => ({ kind: 'Redis', address: name, fault }))];
-}
-
-async function withConnection<T>(redis: Redis, ask: (redis: Redis) => Promise<T>): Promise<T> {
-  try {
-    // `connect` only reports that the connection closed. The error event has the reason.
-    await new Promise((resolve, reject) => redis.on('error', reject).connect().then(resolve, reject));
-    return await ask(redis);
-  } finally {
-    redis.disconnect();
-  }
 }
 
 function describeFailure({ name, message }: Error): string {

@@ -1,0 +1,45 @@
+import { type Finding, HEALTH_CHECKS, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import type { ReportRow } from '@colonnade/estate-store';
+import { viewTime } from '../estate/view-fields.ts';
+
+const { pastMs, servedMs } = HEALTH_CHECKS.locked_out.limits;
+const { skewMs } = HEALTH_CHECKS.clock.limits;
+
+/**
+ * Finds the masters that Redis has refused since their last pillar. A master that is being served is never reported,
+ * because the refusal could be anyone's attempt to use its name.
+ * @param reports the report of each master. One that has none is too new to be judged
+ */
+export function judgeLockedOut(
+  masters: readonly string[],
+  reports: readonly (ReportRow | undefined)[],
+  refusals: readonly RedisRefusal[],
+  nowMs: number,
+): Finding[] {
+  const newest = new Map(refusals.toSorted((a, b) => a.at_ms - b.at_ms).map((one) => [one.master, one]));
+  return masters.flatMap((master, index) => {
+    const refusal = newest.get(master);
+    const { servedAtMs = 0, seenAtMs = nowMs } = reports[index] ?? {};
+    if (refusal === undefined || nowMs - refusal.at_ms > pastMs || nowMs - servedAtMs < servedMs) return [];
+    // Another merger, with its own clock, may have served the master.
+    return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? describeRefusal(refusal) : [];
+  });
+}
+
+function describeRefusal({ master, kind, at_ms }: RedisRefusal): Finding {
+  const user = masterRedisUser(master);
+  const { urgency, title, fix } =
+    kind === 'password'
+      ? ({
+          urgency: 'soon',
+          title: `Redis refuses the password of the master ${master}`,
+          fix: `Check the master's password_file, and that the user ${user} exists and is enabled on every Redis. If the master works, someone else tried its name, and "ACL LOG" shows from where.`,
+        } as const)
+      : ({
+          urgency: 'now',
+          title: `Redis denies the requests of the master ${master}`,
+          fix: `Restore the line for ${user} from its users.acl, and check the master's "username" and "master" options. "ACL LOG" shows what was denied.`,
+        } as const);
+  const detail = `This last happened at ${viewTime(at_ms)}, and the master has received no pillar since. ${fix} Then run "salt-run pillar.show_pillar MINION" on the master.`;
+  return { check: 'locked_out', about: master, problem: { urgency, title, detail } };
+}

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+import { judgeStates } from '@colonnade/bus/judge-flows';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { noteMinions } from '../minions/states/record.ts';
+import { watchWrites } from './store-writes.ts';
+
+test('a locked store is urgent whoever writes to it, until a write succeeds', async () => {
+  await using dir = await tempDir('store-writes');
+  const path = `${dir.path}/estate.sqlite`;
+  let nowMs = 0;
+  const meters = { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as Meters;
+  const flows = createFlows(meters, () => nowMs);
+  await using store = watchWrites(await openSqliteStore({ path, busyTimeoutMs: 10 }), flows);
+  const record = { id: 'east', envs: [], tokenIds: [], onUnknownMinion: 'refuse' as const };
+  const create = () =>
+    store.write({
+      mutations: [{ kind: 'master.put', expect: 'absent', record }],
+      events: [],
+      by: 't',
+      atMs: 1,
+    });
+  const lease = () => store.acquireLease('job', 'me', 1000);
+  const note = () => noteMinions(store, { masters: [{ id: 'east' }] });
+  const problemsAfter = async (...writes: (() => Promise<unknown>)[]) => {
+    for (const write of writes) {
+      nowMs += 10_000;
+      await assert.rejects(write);
+    }
+    return judgeStates(flows.readFlows()).map(({ problem }) => problem);
+  };
+  await create();
+  assert.deepEqual(await problemsAfter(create, create, create), [], 'a conflict is no failure of the store');
+
+  using db = new DatabaseSync(path);
+  db.exec('BEGIN IMMEDIATE');
+  const [problem] = await problemsAfter(lease, note, create);
+  assert.deepEqual([problem?.urgency, problem?.title], ['now', 'Writes to the store keep failing']);
+  assert.match(String(problem?.detail), /locked by another writer.*fuser/u);
+  db.exec('ROLLBACK');
+  await lease();
+  assert.deepEqual(await problemsAfter(), []);
+});

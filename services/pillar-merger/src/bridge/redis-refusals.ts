@@ -1,0 +1,59 @@
+// Finds the masters that Redis refuses. Their requests never reach a merger, so Redis's ACL log is the only evidence.
+import { bridgeRefreshKey, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import type { Redis } from 'ioredis';
+import { createRedis, type RedisAddress } from './redis.ts';
+import { unlessAborted, withConnection } from './short-connection.ts';
+
+export type RefusalWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): RedisRefusal[] };
+
+type LogEntry = Readonly<Record<string, unknown>>;
+
+/** Redis's default for `acllog-max-len`. */
+const LOG_ENTRIES = 128;
+/** The commands that a request needs. Client libraries try others, such as CLIENT SETINFO, and work without them. */
+const NEEDED: ReadonlySet<unknown> = new Set(['fcall', 'xadd', 'xlen', 'exists', 'time', 'blpop', 'lpop']);
+
+export function createRefusalWatch(
+  address: RedisAddress,
+  listMasters: () => readonly string[],
+): RefusalWatch {
+  let refusals: RedisRefusal[] = [];
+  return {
+    async look({ signal }) {
+      const read = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
+        readRefusals(redis, listMasters()),
+      );
+      // The bridge reports an unusable Redis, and the user of an earlier release may not read the log.
+      refusals =
+        (await unlessAborted(
+          read.catch(() => []),
+          signal,
+        )) ?? refusals;
+    },
+    list: () => refusals,
+  };
+}
+
+/** No text from the log is passed on, because a client may have sent a password in place of its username. */
+async function readRefusals(redis: Redis, masters: readonly string[]): Promise<RedisRefusal[]> {
+  // A master can fill the log with huge key names, in which case Redis should drop this connection.
+  await redis.call('CLIENT', 'NO-EVICT', 'OFF');
+  const askedAtMs = Date.now();
+  const log = ((await redis.call('ACL', 'LOG', LOG_ENTRIES)) as unknown[][]).map(toEntry);
+  return masters.flatMap((master) => {
+    // The log has the newest entry first.
+    const last = log.find((entry) => entry.username === masterRedisUser(master) && stopsRequests(entry));
+    if (last === undefined) return [];
+    const at_ms = askedAtMs - Math.round(1000 * Number(last['age-seconds']));
+    return { master, kind: last.reason === 'auth' ? 'password' : 'permission', at_ms };
+  });
+}
+
+function toEntry(flat: readonly unknown[]): LogEntry {
+  return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[key, flat[index + 1]]] : [])));
+}
+
+function stopsRequests({ reason, object }: LogEntry): boolean {
+  if (reason === 'key') return !String(object).startsWith(bridgeRefreshKey(''));
+  return reason === 'auth' || (reason === 'command' && NEEDED.has(object));
+}
