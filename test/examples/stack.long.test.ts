@@ -1,43 +1,30 @@
-// Runs the examples that examples.ts chooses against real servers: plain ones in this process, the others in bash.
+// Runs the examples that examples.ts chooses against real servers.
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
-import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
+import { openShell } from '../../packages/cli/test/shell.ts';
 import { bundledCli, type Cli, privateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import type { TestStack } from '../support/stack.ts';
-import { type RunOptions, runInTerminal } from '../support/terminal.ts';
+import { runInTerminal } from '../support/terminal.ts';
 import { FILES, publishEvent, resetEstate } from './estate.ts';
 import { onOneStack, withKubernetes } from './examples.ts';
+import { runForwarding } from './forwarding-shell.ts';
 import { ENDLESS, PREPARATIONS, PROGRAMS, STAND_INS } from './preparations.ts';
 import { addKubernetes, startServers } from './servers.ts';
 
-/** Matches a single CLI call that uses no shell features. */
-const PLAIN_CALL = /^(?:colonnade|c)(?: (?:[\w./:=@,-]+|'[^']*'))+$/u;
+/** Pipes and redirections. */
+const REDIRECTS = /[|<>]/u;
 /** Commands that prompt for more than a "yes" or start an editor. */
 const ASKS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
 
 const withoutKube = await skipWithoutKube();
 
 const exitCodeOf = (line: string) => (line.includes(' --propose') ? 9 : 0);
-
-/**
- * Runs a call in this process, because starting a shell and the CLI costs more than most examples do. The soak run uses
- * bash for all of them.
- */
-async function runWithoutShell(call: string, options: RunOptions): Promise<void> {
-  const [program, ...words] = splitWords(call);
-  const { code, output } = await runAsOnTerminal(program === 'c' ? [...words, '--json'] : words, {
-    ...options,
-    typed: 'yes\r',
-  });
-  assert.equal(code, exitCodeOf(call), `${call}\n${output.slice(-800)}`);
-}
 
 describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
   const owned = new AsyncDisposableStack();
@@ -83,16 +70,14 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
     const cwd = await createHome();
     const options = { cwd, env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd } };
     const isEndless = ENDLESS.test(example);
-    const lines = [...first, isEndless ? `timeout --foreground 3 ${line}` : line];
-    const calls = lines.flatMap((one) => one.split('; '));
-    if (!isSoakTest && calls.every((call) => PLAIN_CALL.test(call) && !ASKS.test(call))) {
-      for (const call of calls) await runWithoutShell(call, options);
-      return;
-    }
-    const { code, output } = await runInTerminal(['bash', '-eo', 'pipefail', '-c', lines.join('\n')], {
-      ...options,
-      steps: answersFor(example),
-    });
+    const lines = [...first, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
+    const needsTerminal = isSoakTest || isEndless || ASKS.test(line) || REDIRECTS.test(line);
+    const { code, output } = needsTerminal
+      ? await runInTerminal(['bash', '-eo', 'pipefail', '-c', lines], {
+          ...options,
+          steps: answersFor(example),
+        })
+      : await runForwarding(lines, options);
     assert.equal(code, isEndless ? 124 : exitCodeOf(example), output.slice(-800));
   }
 
