@@ -53,7 +53,8 @@ export async function runInTerminal(
   python ??= execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], {
     encoding: 'utf8',
   }).trim();
-  const { stdout, stderr } = await runInPipe([python, script], {
+  // The script needs no installed packages, and -S saves looking for them.
+  const { stdout, stderr } = await runInPipe([python, '-S', script], {
     env: process.env,
     cwd,
     stdin: JSON.stringify(job),
