@@ -15,6 +15,9 @@ export const BUS_USERS = [
 ] as const;
 export type BusUser = (typeof BUS_USERS)[number];
 
+/** The services that only an installation with a Kubernetes cluster has. */
+export const OPTIONAL_SERVICES: ReadonlySet<BusUser> = new Set(['tls-rotator']);
+
 /**
  * A handwritten codec for endpoints where the schema is too slow. Writers must produce the same output as the schema.
  * Readers return undefined for anything that is not clearly valid, and the schema then decides.
