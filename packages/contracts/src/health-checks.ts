@@ -357,7 +357,7 @@ export const HEALTH_CHECKS = {
       urgentShare: 0.1,
       doctorMs: 30 * DAY_MS,
     },
-    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}',
+    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA',
     alert: 'OwnCertificateExpires',
     summary: 'The certificate @ expires within 14 days.',
   },

@@ -32,13 +32,9 @@ export function splitListing(listing: string, dir: string): CertificateFile[] {
 
 /**
  * @throws Error that names the file, if a certificate has less than `warnDays` left. A short-lived one passes until its
- * renewal is overdue
+ * renewal is overdue, unless it is a CA, which someone has to replace by hand
  */
-export function checkCertificates(
-  files: readonly CertificateFile[],
-  warnDays: number,
-  nowMs = Date.now(),
-): string {
+export function checkCertificates(files: readonly CertificateFile[], warnDays: number): string {
   const all = files
     .flatMap((file) =>
       Array.from(file.pem.matchAll(PEM), ([pem]) => ({ ...file, certificate: new X509Certificate(pem) })),
@@ -47,8 +43,8 @@ export function checkCertificates(
   if (all[0] === undefined) throw new Error('there are no certificates: run "colonnade deploy apply"');
   const limits = { leftMs: warnDays * DAY_MS, leftShare: HEALTH_CHECKS.own_certificate.limits.leftShare };
   const overdue = all.find(
-    ({ certificate: { validFromDate: from, validToDate: to } }) =>
-      nowMs > nearsEndAt(+to, +to - +from, limits),
+    ({ certificate: { validFromDate: from, validToDate: to, ca } }) =>
+      Date.now() > nearsEndAt(+to, ca ? undefined : +to - +from, limits),
   );
   if (overdue === undefined) return `valid for ${daysUntil(all[0].certificate.validToDate)} more days`;
   const { name, isOwn, certificate } = overdue;

@@ -9,15 +9,14 @@ test('names the file of the certificate that expires first, and advises by who s
   await using dir = await tempDir('certificate-files');
   const sh = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: dir.path, encoding: 'utf8', stdio: 'pipe' });
-  const { certFile } = makeCa(dir.path, 'ca').issue('short', { notAfter: inDays(20) });
   sh(`mkdir nats pillar-api
 new() { openssl req -x509 -newkey ed25519 -nodes -keyout key -days $1 -subj /CN=$2; }
-printf %s "$(new 400 long)" >nats/ca.crt; { new 400 long; cat ${certFile}; } >pillar-api/issuer-ca.crt`);
+printf %s "$(new 400 long)" >nats/ca.crt; { new 400 long; new 20 short; } >pillar-api/issuer-ca.crt`);
   const check = (days: number) => checkCertificates(splitListing(sh(LIST_CERTIFICATES), dir.path), days);
   assert.match(check(10), /^valid for (?:19|20) more days$/u);
   assert.throws(
     () => check(30),
-    /CN=short in \/etc\/colonnade\/pillar-api\/issuer-ca\.crt .*deploy again to renew it/u,
+    /CN=short in \/etc\/colonnade\/pillar-api\/issuer-ca\.crt .*replace the CA/u,
   );
   sh('mkdir files; cp -r pillar-api files');
   assert.throws(() => check(30), /CN=short in files\/pillar-api\/issuer-ca\.crt .*replace that file/u);
@@ -34,9 +33,4 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
   assert.match(checkCertificates([onSchedule], 30), /^valid for [23] more days$/u);
   assert.throws(() => checkCertificates([file('late', -6, 1)], 30), /CN=late/u);
   assert.throws(() => checkCertificates([onSchedule, file('yearly', -340, 25)], 30), /CN=yearly/u);
-  // This CA has all of its 30 days left, so only a later clock makes it overdue.
-  assert.throws(
-    () => checkCertificates([{ name: 'ca', pem: ca.cert }], 30, Date.now() + 29 * 86_400_000),
-    /replace the CA/u,
-  );
 });
