@@ -71,9 +71,9 @@ export async function consume(
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   let failures = 0;
-  const alert = async (thrown: unknown) => {
+  const alert = async (thrown: unknown, tookMs?: number) => {
     failures += 1;
-    flow?.failed(thrown, BACKOFF.maxMs);
+    flow?.failed(thrown, BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(thrown), failures);
     await pause(backoffMs(failures, BACKOFF), signal);
   };
@@ -87,13 +87,14 @@ export async function consume(
       continue;
     }
     const { batch } = fetched;
+    const beganMs = performance.now();
     batch.sort((a, b) => a.seq - b.seq);
     const { done, error } = await handleBatch(reader, consumer, options, batch, failures, signal);
     // This runs for an empty batch too, or a missing confirmation would go unnoticed.
     const unconfirmed = await confirmed;
     confirmed = acknowledge(reader, consumer, options.confirm, done).catch((thrown: unknown) => thrown);
     const fault = error ?? unconfirmed;
-    if (fault !== undefined) await alert(fault);
+    if (fault !== undefined) await alert(fault, performance.now() - beganMs);
     else if (batch.length > 0) {
       failures = 0;
       if (done.length > 0) flow?.recovered();

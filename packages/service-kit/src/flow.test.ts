@@ -33,14 +33,14 @@ test('the failures of retried work last through its pauses, and end when it succ
   assert.deepEqual(readFlows(), []);
 });
 
-test('a queue waits from the moment it last shrank or was empty', () => {
+test('a queue is dated by its oldest item, even while it shrinks', () => {
   const { clock, flow, readFlows } = flowsWithClock();
-  const waits = [1, 5, 5, 4, 0, 2].map((count) => {
+  const waits = [1, 5, 5, 4, 3, 6, 3, 0, 2].map((count) => {
     flow('audit').waiting(count);
     clock.ms += 1000;
     return readFlows()[0]?.waiting_ms;
   });
-  assert.deepEqual(waits, [1000, 2000, 3000, 1000, undefined, 1000]);
+  assert.deepEqual(waits, [1000, 2000, 3000, 3000, 4000, 5000, 2000, undefined, 1000]);
 });
 
 test('drops add up until an hour passes without one', () => {

@@ -11,12 +11,13 @@ import type { Counter, Gauge } from 'prom-client';
 export type Flow = {
   /**
    * Records a failure. A run of failures ends by itself once they stop, so it needs no traffic to clear.
-   * @param retryInMs for work that is retried, the longest time until the next outcome
+   * @param retryInMs for work that is retried, the longest time until the next attempt
+   * @param tookMs how long this attempt took to fail, because the next one may take as long
    */
-  failed(error: unknown, retryInMs?: number): void;
+  failed(error: unknown, retryInMs?: number, tookMs?: number): void;
   /** Ends the run of failures. This is only for retried work, since one good request says nothing about the others. */
   recovered(): void;
-  /** Reports the length of the queue. Its oldest item has waited at least since the queue last shrank or was empty. */
+  /** Reports the length of the queue whenever it changes. Items are taken to leave in the order in which they came. */
   waiting(count: number): void;
   /** @param cause an error, or a sentence that is safe to show */
   dropped(count: number, cause: unknown): void;
@@ -39,11 +40,15 @@ type Tracked = {
   name: FlowName;
   about: string;
   failures?: { count: number; firstMs: number; lastMs: number; untilMs: number; error: unknown } | undefined;
-  queue?: { count: number; sinceMs: number } | undefined;
+  /** The waiting items, oldest first, in groups that arrived at about the same time. */
+  queue: { count: number; sinceMs: number }[];
   drops?: { count: number; untilMs: number; cause: unknown } | undefined;
 };
 
 const FAILURES_END_MS = 20_000;
+/** The limit for slow failures. It is short because a job that runs until it is stopped never reports a success. */
+const SLOW_FAILURES_END_MS = 50_000;
+const GROUP_MS = 1000;
 const DROPS_END_MS = 3_600_000;
 /** Further subjects share one flow. This bounds the metrics, and keeps the vitals within one message. */
 const MAX_SUBJECTS = 500;
@@ -61,12 +66,14 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
     const labels = { flow: tracked.name, about: tracked.about };
     const current = <Run extends { untilMs: number }>(run: Run | undefined) =>
       run !== undefined && nowMs() < run.untilMs ? run : undefined;
+    let length = 0;
     return {
-      failed(error, retryInMs = 0) {
+      failed(error, retryInMs = 0, tookMs = 0) {
         failures.inc(labels);
         const lastMs = nowMs();
         const { count = 0, firstMs = lastMs } = current(tracked.failures) ?? {};
-        const untilMs = lastMs + retryInMs + FAILURES_END_MS;
+        const quietMs = Math.min(Math.max(FAILURES_END_MS, 2 * tookMs), SLOW_FAILURES_END_MS);
+        const untilMs = lastMs + retryInMs + quietMs;
         tracked.failures = { count: count + 1, firstMs, lastMs, untilMs, error };
       },
       recovered() {
@@ -74,9 +81,9 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
       },
       waiting(count) {
         lengths.set(labels, count);
-        const { queue } = tracked;
-        const sinceMs = queue !== undefined && count >= queue.count ? queue.sinceMs : nowMs();
-        tracked.queue = count === 0 ? undefined : { count, sinceMs };
+        if (count > length) addItems(tracked.queue, count - length, nowMs());
+        else removeItems(tracked.queue, length - count);
+        length = count;
       },
       dropped(count, cause) {
         if (count === 0) return;
@@ -92,7 +99,7 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
       const key = `${name} ${about}`;
       const known = all.get(key);
       if (known !== undefined) return known.flow;
-      const tracked: Tracked = { name, about };
+      const tracked: Tracked = { name, about, queue: [] };
       const flow = track(tracked);
       all.set(key, { tracked, flow });
       return flow;
@@ -101,13 +108,25 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
   };
 }
 
-function stateOf({ name, about, failures, queue, drops }: Tracked, atMs: number): FlowState[] {
+function addItems(queue: Tracked['queue'], count: number, atMs: number): void {
+  const newest = queue.at(-1);
+  if (newest !== undefined && atMs - newest.sinceMs < GROUP_MS) newest.count += count;
+  else queue.push({ count, sinceMs: atMs });
+}
+
+function removeItems(queue: Tracked['queue'], count: number): void {
+  let left = count;
+  while (queue[0] !== undefined && queue[0].count <= left) left -= queue.shift()?.count ?? 0;
+  if (queue[0] !== undefined) queue[0].count -= left;
+}
+
+function stateOf({ name, about, failures, queue: [oldest], drops }: Tracked, atMs: number): FlowState[] {
   const found: Omit<FlowState, 'name' | 'about'> = {};
   if (failures !== undefined && atMs < failures.untilMs) {
     const { count, firstMs, lastMs, error } = failures;
     found.failures = { count, span_ms: Math.round(lastMs - firstMs), error: describe(error) };
   }
-  if (queue !== undefined) found.waiting_ms = Math.round(atMs - queue.sinceMs);
+  if (oldest !== undefined) found.waiting_ms = Math.round(atMs - oldest.sinceMs);
   if (drops !== undefined && atMs < drops.untilMs)
     found.drops = { count: drops.count, cause: describe(drops.cause) };
   return Object.keys(found).length === 0 ? [] : [{ name, about, ...found }];

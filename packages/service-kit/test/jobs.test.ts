@@ -317,3 +317,17 @@ test('logUnlessOutage logs a bug in the job, but not an unreachable server', asy
   }
   assert.deepEqual(lines, [{ job: 'measure', err: bug }]);
 });
+
+test('rounds that take half a minute to fail are one run of failures, without a break', async (t) => {
+  const pass = fakeClock(t);
+  const flows = createMetrics('test');
+  const job = startJob({
+    run: () => new Promise((_resolve, reject) => setTimeout(reject, 30_000, 'no answer')),
+    flow: flows.flow('job', 'hangs'),
+  });
+  await pass(120_000);
+  assert.equal(flows.readFlows()[0]?.failures?.count, 3);
+  const stopped = job.stop();
+  await pass(5000);
+  await stopped;
+});

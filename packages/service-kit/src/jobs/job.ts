@@ -93,6 +93,7 @@ export function startJob(job: Job): RunningJob {
     let inARow = 0;
     while (!signal.aborted) {
       isWoken = false;
+      const beganMs = performance.now();
       try {
         const next = await runRound(job, signal);
         inARow = 0;
@@ -103,7 +104,7 @@ export function startJob(job: Job): RunningJob {
         if (signal.aborted) break;
         inARow += 1;
         const retryInMs = backoffMs(inARow, backoff);
-        report(error, { inARow, retryInMs });
+        report(error, { inARow, retryInMs }, performance.now() - beganMs);
         await rest(retryInMs, false);
       }
     }
@@ -142,13 +143,13 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
   return await job.run({ signal: AbortSignal.any([signal, lease.lost]), checkLease: lease.check });
 }
 
-function createReporter(job: Job): (error: unknown, failure: Failure) => void {
+function createReporter(job: Job): (error: unknown, failure: Failure, tookMs?: number) => void {
   const lines = createRateLimiter(LOGGED_FAILURES);
   let isRowLogged = false;
-  return (error, failure) => {
+  return (error, failure, tookMs) => {
     try {
       if (failure.inARow === 1) isRowLogged = false;
-      job.flow?.failed(error, failure.retryInMs);
+      job.flow?.failed(error, failure.retryInMs, tookMs);
       job.countFailure?.(error);
       if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
       isRowLogged = true;
