@@ -63,7 +63,29 @@ describe('a webhook that rejects every request', () => {
   });
 });
 
+describe('a webhook that accepts only empty lists', () => {
+  test('is failing, and gets every event of the list once it recovers', async () => {
+    const { send, delivered, failures } = connect((ids) =>
+      ids.length > 0 && failures.length < 3 ? 400 : 200,
+    );
+    assert.deepEqual(await send('a', 'b', 'c', 'd'), []);
+    assert.deepEqual(new Set(delivered), new Set('abcd'));
+  });
+
+  test('is failing after two events that arrive alone', async () => {
+    const { send } = connect((ids) => (ids.length > 0 ? 400 : 200));
+    assert.deepEqual([await send('a'), await send('b')], [['a'], ['b']]);
+    await assert.rejects(send('c'), { code: 'unavailable' });
+  });
+});
+
 describe('a webhook that rejects one event', () => {
+  test('or several in a row is not blocked by them', async () => {
+    const bad = ['bad-1', 'bad-2', 'bad-3', 'bad-4'];
+    const { send, failures } = connect((ids) => (ids.some((id) => bad.includes(id)) ? 400 : 200));
+    assert.deepEqual([await send(...bad, 'a'), await send(...bad), failures], [bad, bad, []]);
+  });
+
   test('gets the others once and in order, and is not failing', async () => {
     const { send, delivered, failures } = connect((ids) => (ids.includes('bad') ? 400 : 200));
     assert.deepEqual(await send('bad', 'a', 'b'), ['bad']);

@@ -32,12 +32,27 @@ type Attempt = { status: number } | { error: ColonnadeError; retryAfterMs?: numb
  */
 const REFUSED: ReadonlySet<number> = new Set([400, 413, 422]);
 
+/** After this many rejected events in a row, an accepted empty list no longer shows that the webhook works. */
+const DOUBTED_AFTER = 2;
+
 const isRefused = (attempt: Attempt): attempt is { status: number } =>
   'status' in attempt && REFUSED.has(attempt.status);
 
 /** Creates the function that sends lists to one webhook, one list at a time. */
-export function createListSender(options: SendOptions): SendList {
+export function createListSender(given: SendOptions): SendList {
   let lastDelivered: Item | undefined;
+  let [refusedInARow, failures] = [0, 0];
+  const options: SendOptions = {
+    ...given,
+    onFailure(error, attempt) {
+      failures += 1;
+      given.onFailure(error, attempt);
+    },
+  };
+  const listProbes = (other: Item | undefined): Item[][] => [
+    ...(refusedInARow < DOUBTED_AFTER ? [[]] : []),
+    ...(other === undefined ? [] : [[other]]),
+  ];
   const send = async <T extends Item>(
     items: readonly T[],
     neighbor: Item | undefined,
@@ -47,34 +62,49 @@ export function createListSender(options: SendOptions): SendList {
     const attempt = () =>
       only === undefined
         ? postOnce(items, options, signal)
-        : postAlone(only, lastDelivered ?? neighbor, options, signal);
+        : postAlone(only, listProbes(lastDelivered ?? neighbor), options, signal);
     const status = await retryUntilAnswered(attempt, options, signal);
     if (!REFUSED.has(status)) {
       lastDelivered = items.at(-1);
+      refusedInARow = 0;
       return { refused: [] };
     }
-    if (only !== undefined) return { refused: [{ item: only, status }] };
+    if (only !== undefined) {
+      refusedInARow += 1;
+      return { refused: [{ item: only, status }] };
+    }
     const middle = Math.ceil(items.length / 2);
     const first = await send(items.slice(0, middle), neighbor ?? items.at(-1), signal);
     const second = await send(items.slice(middle), neighbor, signal);
     return { refused: [...first.refused, ...second.refused] };
   };
-  return async (items, signal) => (items.length === 0 ? { refused: [] } : send(items, undefined, signal));
+  return async (items, signal) => {
+    if (items.length === 0) return { refused: [] };
+    const failuresBefore = failures;
+    const sent = await send(items, undefined, signal);
+    if (failures === failuresBefore || sent.refused.length === 0) return sent;
+    // These rejections may have been the beginning of the outage.
+    return await send(
+      sent.refused.map(({ item }) => item),
+      undefined,
+      signal,
+    );
+  };
 }
 
 /**
  * Posts one event, and accepts its rejection only if the webhook takes something else and then rejects it again.
- * @param other an event to try if the webhook rejects an empty list, as a strict one may. It then arrives twice.
+ * @param probes the lists to try. A strict webhook may reject an empty one, and an event in one may arrive twice
  */
 async function postAlone(
   item: Item,
-  other: Item | undefined,
+  probes: readonly Item[][],
   options: SendOptions,
   signal: AbortSignal,
 ): Promise<Attempt> {
   const first = await postOnce([item], options, signal);
   if (!isRefused(first)) return first;
-  for (const probe of other === undefined ? [[]] : [[], [other]]) {
+  for (const probe of probes) {
     const probed = await postOnce(probe, options, signal);
     if ('status' in probed && !isRefused(probed)) return await postOnce([item], options, signal);
   }
