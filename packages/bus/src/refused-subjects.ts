@@ -26,6 +26,7 @@ export function subscribeOncePermitted(
       callback(error, message) {
         if (!isNotPermitted(error)) return options.callback?.(error, message);
         refused.add(subject);
+        // A retry fails only once the connection is closed or draining. Another refusal comes back to this callback.
         if (!isDrained) timer = setTimeout(() => retry().catch(() => undefined), RETRY_MS).unref();
       },
     });

@@ -56,7 +56,12 @@ export async function connectExchange(options: ExchangeOptions) {
     heartbeat,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     stopTaking: (): Promise<void> =>
-      within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => {}),
+      within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch((err: unknown) => {
+        // Events that never arrive cannot be counted.
+        const message =
+          'the exchange did not confirm the stop, so plain NATS publishes on their way here may be lost';
+        if (watch.isConnected()) options.logger.warn({ err }, message);
+      }),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {

@@ -84,3 +84,11 @@ test('plain publishes are counted when an outage lasts, or when the process stop
   await intake[Symbol.asyncDispose]();
   assert.deepEqual(seen.dropped, Array(600).fill('shop bus_unavailable'));
 });
+
+test('events that arrive after the stop are counted or refused', async () => {
+  const { intake, seen, send } = intakeOver(() => {});
+  await intake[Symbol.asyncDispose]();
+  send(2);
+  send(1, { isPlain: false });
+  assert.deepEqual([seen.dropped, seen.refused], [['shop unavailable', 'shop unavailable'], [503]]);
+});

@@ -37,6 +37,8 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
   const lines = new Map<string, Line>();
   const stopping = new AbortController();
   let totalBytes = 0;
+  /** Set once nothing will be stored anymore. Events still arrive then if the exchange was slow to stop sending. */
+  let stopped: ColonnadeError | undefined;
 
   const refuse = ({ from, isPlain, refuse: answer }: Publication, error: ColonnadeError): void =>
     isPlain ? steps.dropped(from.service, 1, error) : answer(PROBLEMS[error.code].status, error.message);
@@ -87,6 +89,7 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
 
   return {
     take(publication) {
+      if (stopped !== undefined) return refuse(publication, stopped);
       const { service } = publication.from;
       const line = lines.get(service) ?? { waiting: [], count: 0, bytes: 0, moving: undefined };
       lines.set(service, line);
@@ -107,6 +110,7 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
       void Promise.all(Array.from(lines.values(), ({ moving }) => moving)).then(() => moved.abort());
       await pause(LAST_EVENTS_MS, moved.signal);
       const error = new ColonnadeError('unavailable', 'pillar-api is stopping');
+      stopped = error;
       for (const [service, line] of lines) {
         const { plain = [], asked = [] } = Object.groupBy(line.waiting.splice(0), ({ publication }) =>
           publication.isPlain ? 'plain' : 'asked',
