@@ -26,3 +26,25 @@ test('asks only once when everything works, and does not count a slow service as
 test('reports a service and a reader that never respond', async () => {
   assert.deepEqual((await look(8000, 0)).faults, ['pillar-api', 'AUDIT/file']);
 });
+
+test('a reader that is busy with its messages is active, as long as its service responds', async () => {
+  const unreadWith = async (services: string[], ...readers: string[]) => {
+    const consumers = readers.map((one) => {
+      const [stream, name] = one.split('/');
+      return { stream, name, readers: 0, unacknowledged: 1 } as ConsumerLag;
+    });
+    const inspector = {
+      services: async () => services.map((name) => ({ name }) as ServiceInstance),
+      consumers: async () => consumers,
+    };
+    return (await probeServices(inspector, [], 5000)).unread;
+  };
+  assert.deepEqual(
+    await unreadWith(['hook-runner', 'audit-sink'], 'EVENTS/hook-runner', 'AUDIT/webhook'),
+    [],
+  );
+  assert.deepEqual(await unreadWith(['audit-sink'], 'EVENTS/hook-runner'), ['EVENTS/hook-runner']);
+  // Either log may be the one whose audit-sink is gone.
+  assert.deepEqual(await unreadWith(['audit-sink'], 'AUDIT/copy'), ['AUDIT/copy']);
+  assert.deepEqual(await unreadWith(['audit-sink', 'audit-sink'], 'AUDIT/copy'), []);
+});

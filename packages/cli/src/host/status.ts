@@ -72,7 +72,7 @@ export const status = defineCommand({
     } else {
       await showServices(session.out, services);
       await showStreams(session.out, streams);
-      await showConsumers(session.out, consumers);
+      await showConsumers(session.out, consumers, unread);
       for (const { name, rttMs } of services.filter((one) => one.rttMs > PROMPT_MS))
         session.out.note(`${name} is slow: it answered after ${(rttMs / 1000).toFixed(1)} s`);
       for (const name of missing) session.out.note(`${name} does not answer`);
@@ -211,7 +211,11 @@ async function showStreams(out: Output, streams: readonly StreamFill[]): Promise
   await out.line('');
 }
 
-async function showConsumers(out: Output, consumers: readonly ConsumerLag[]): Promise<void> {
+async function showConsumers(
+  out: Output,
+  consumers: readonly ConsumerLag[],
+  unread: readonly string[],
+): Promise<void> {
   const table = out.table<ConsumerLag>([
     { title: 'READER', of: (one) => `${one.stream}/${one.name}` },
     { title: 'BEHIND', of: (one) => String(one.pending), align: 'right' },
@@ -221,7 +225,7 @@ async function showConsumers(out: Output, consumers: readonly ConsumerLag[]): Pr
       align: 'right',
     },
     { title: titleOf(out, 'REDELIVERED', 'AGAIN'), of: (one) => String(one.redelivered), align: 'right' },
-    { title: 'READING', of: (one) => (one.readers > 0 ? 'yes' : 'no') },
+    { title: 'READING', of: (one) => (unread.includes(`${one.stream}/${one.name}`) ? 'no' : 'yes') },
   ]);
   await table.add(consumers);
 }
