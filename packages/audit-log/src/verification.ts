@@ -48,6 +48,11 @@ export type Verification = {
    */
   begins: LogPoint | undefined;
   ends: LogPoint | undefined;
+  /**
+   * Set if the log began after the stream's first record: `deleted` if audit-sink saw an earlier log disappear, or else
+   * `elsewhere`, as on a host that replaced another.
+   */
+  earlier?: 'deleted' | 'elsewhere';
   /** The files whose journal exists but whose log was moved or deleted. */
   withoutLog: string[];
   fault: Fault | undefined;

@@ -144,7 +144,11 @@ async function takeRecord(
   if (isLeap) walk.check.leaps(place, record.seq);
   const keptFrom = text === undefined ? undefined : readRemoval(text);
   if (keptFrom !== undefined) walk.removals.add(keptFrom);
-  if (opens && isBeginning(header, record)) walk.check.beginsAfter(place);
+  if (opens && isBeginning(header, record)) {
+    walk.check.beginsAfter(place);
+    if (text !== undefined && place.seq > 0)
+      result.earlier = text.includes('file_gone') ? 'deleted' : 'elsewhere';
+  }
   at.last = record;
   at.end = record.end;
   at.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { type Fault, type LogPoint, listReadable, verifyLog } from '@colonnade/audit-log';
 import { type AuditAnchor, ColonnadeError } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
@@ -26,16 +27,16 @@ export const auditVerify = defineCommand({
     // behind it.
     if (anchors === undefined || anchors.length === 0) await listReadable(file);
     progress.say(`checking the hash chain of ${file}`);
-    const {
-      lines,
-      anchors: met,
-      olderAnchors,
-      withoutLog,
-      begins,
-      ends,
-      fault,
-    } = await verifyLog(file, anchors ?? []);
+    const found = await verifyLog(file, anchors ?? []);
+    const { lines, anchors: met, olderAnchors, withoutLog, begins, ends, earlier } = found;
+    const fault = found.fault ?? findDeletion(file, found);
     progress[Symbol.dispose]();
+    if (fault === undefined && earlier !== undefined)
+      session.out.note(
+        `warning: the records up to sequence ${begins?.seq} are not in this log, so they were not verified`,
+      );
+    if (fault === undefined && lines === 0)
+      session.out.note('warning: the log is empty, so nothing was verified');
     const checked = anchors === undefined ? null : met;
     if (session.json) {
       await session.out.json(
@@ -63,6 +64,16 @@ export const auditVerify = defineCommand({
     return fault === undefined ? EXIT.ok : EXIT.differs;
   },
 });
+
+/** `verifyLog` leaves this out, because a backup of the new log is still sound. */
+function findDeletion(
+  file: string,
+  { earlier, olderAnchors, begins }: Awaited<ReturnType<typeof verifyLog>>,
+): Fault | undefined {
+  if (earlier !== 'deleted' || olderAnchors === 0) return undefined;
+  const detail = 'the earlier log was deleted while audit-sink was writing it';
+  return { file: path.basename(file), line: 0, seq: begins?.seq ?? 0, what: 'beginning_missing', detail };
+}
 
 function showPoint(point: LogPoint | undefined): string {
   return point === undefined ? '-' : `sequence ${point.seq}, ${point.time}`;

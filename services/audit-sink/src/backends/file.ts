@@ -85,6 +85,7 @@ export function createFileBackend(
     telemetry,
   });
   let writer: Writer | undefined;
+  let isReopened = false;
   const stepDown = async () => {
     await persister.idle();
     await writer?.close();
@@ -115,7 +116,12 @@ export function createFileBackend(
       }
       const state = await bus.consumerState(consumer);
       const sync = options.fsync !== 'never';
-      writer = await openLog({ ...options, names, sync, onRotated: housekeeping.rotated }, state, telemetry);
+      writer = await openLog(
+        { ...options, names, sync, isReopened, onRotated: housekeeping.rotated },
+        state,
+        telemetry,
+      );
+      isReopened = true;
       housekeeping.opened(writer);
     },
     turn: () => lead?.lost ?? AbortSignal.abort(),

@@ -18,6 +18,8 @@ export type OpenLogOptions = {
   maxBytes: number;
   sync: boolean;
   known?: KnownStretches;
+  /** Whether this process has written the log before. If the log then starts from nothing, it was deleted. */
+  isReopened?: boolean;
   onRotated: (file: string) => void;
 };
 
@@ -80,6 +82,7 @@ export async function openLog(
   const reportGap = async () => {
     const gap = await findUnreportedGap(names, writer.point());
     if (gap === undefined) return;
+    if (options.isReopened && gap.reason === 'before_this_file') gap.reason = 'file_gone';
     await writer.append([gapEntry(gap, { ...base, seq: writer.point().seq }, format)]);
     telemetry.gapWritten({ backend: 'file', ...gap });
   };
