@@ -119,7 +119,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "An audit policy was refused. The policy before it stays in force."
-          check: waiting
+          check: failing
           runbook: docs/security/audit.md#the-policy
       - alert: AuditBackendFails
         expr: colonnade_audit_sink_failing == 1

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -23,30 +26,56 @@ const owned = new AsyncDisposableStack();
 after(() => owned.disposeAsync());
 const { path: dir } = owned.use(await tempDir('flows'));
 const receiver = owned.use(await startWebhook());
+const shop = { status: 500, missing: new Set<unknown>() };
+const shopServer = owned.use(
+  createServer((request, response) => {
+    shop.missing[shop.status === 200 ? 'delete' : 'add'](request.headers['webhook-id']);
+    request.resume();
+    response.writeHead(shop.status, { connection: 'close' }).end();
+  }),
+);
+await once(shopServer.listen(0, '127.0.0.1'), 'listening');
+const shopUrl = `http://127.0.0.1:${(shopServer.address() as AddressInfo).port}`;
+const auditPolicyFile = path.join(dir, 'policy.yaml');
+const writePolicy = (level: string) =>
+  writeFile(auditPolicyFile, `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`);
+await writePolicy('Metadata');
+const auditWebhookFile = await writeKubeconfig(dir, { server: `${receiver.url}/hunter2` });
 const world = owned.use(
   await stackForTests({
-    auditWebhookFile: await writeKubeconfig(dir, { server: `${receiver.url}/hunter2` }),
-    env: { AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '100', AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '1000' },
+    auditPolicyFile,
+    auditWebhookFile,
+    exchangePort: 0,
+    env: {
+      AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '100',
+      AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '1000',
+      WEBHOOK_ORIGINS: shopUrl,
+      DELIVERY_ATTEMPTS_S: '3600,3600',
+    },
   }),
 );
 const { stack } = world;
 const { adminToken } = stack.secrets;
-const { admin } = outsideOf(stack);
+const { admin, register } = outsideOf(stack);
+await register('shop', { subscription: { events: ['pillar.*'], webhook: shopUrl } });
 const { lines, untilNamed } = watchHealth(stack.api.url, adminToken);
 const until = (what: string, holds: () => Promise<unknown>) =>
   waitFor(what, () => holds().then(() => true), { limitMs: 180_000, everyMs: 1000 });
 const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
 
-/** Returns everything that `status` prints, whatever its exit code. It has no API token, so it must judge by itself. */
-async function readStatus(): Promise<string> {
+/** Runs a command that has no API token, and returns its result whatever the exit code. */
+function runCli(...args: string[]): Promise<{ code?: number; stdout: string; stderr: string }> {
   const env = {
     HOME: dir,
     COLONNADE_NATS_URL: stack.nats.url,
     COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
   };
-  const { stdout, stderr } = await run(process.execPath, [cliProgram(), 'status'], { env }).catch(
-    (ended) => ended,
-  );
+  return run(process.execPath, [cliProgram(), ...args], { env }).catch((ended) => ended);
+}
+
+/** Returns everything that `status` prints when it must judge by itself. */
+async function readStatus(): Promise<string> {
+  const { stdout, stderr } = await runCli('status');
   assert.match(stdout, /audit-sink/u);
   return stdout + stderr;
 }
@@ -68,6 +97,9 @@ async function assertWebhookAlerts(count: 0 | 1): Promise<void> {
 }
 
 describe('flows', { concurrency: true }, () => {
+  /** No service can start while the audit policy is invalid. */
+  const repaired = Promise.withResolvers<void>();
+
   test('a stopped audit receiver is reported everywhere with its last error, until it has the records', async (t) => {
     const problem = /Writes to the audit webhook keep failing/u;
     const withError = new RegExp(`${problem.source}.*127\\.0\\.0\\.1:\\d+ failed: ECONNREFUSED`, 'u');
@@ -122,7 +154,60 @@ describe('flows', { concurrency: true }, () => {
       assert.match(said, /HTTP requests keep failing.*POST \/pillars: .*crypto-kms/u);
     });
     assert.doesNotMatch(await lines(), /master strict keep failing|hunter2/u);
+    await repaired.promise;
     await stack.kms.restart();
     await untilGone(/(master salt|HTTP requests) keep failing/u);
   });
+
+  test('files that a service cannot reload are reported until they are repaired', async (t) => {
+    t.after(() => repaired.resolve());
+    const kubeconfig = await readFile(auditWebhookFile);
+    await writePolicy('Requestt');
+    await writeFile(auditWebhookFile, 'clusters: [');
+    await untilNamed(
+      'failing',
+      /reload \S*policy\.yaml keep failing.*rules\[0\]\.level.*pillar-api, pillar-merger/u,
+    );
+    await untilNamed('failing', /reload \S*kubeconfig keep failing.*Reported by audit-sink/u);
+    await writePolicy('Metadata');
+    await writeFile(auditWebhookFile, kubeconfig);
+    await untilGone(/reload/u);
+  });
+
+  test("a subscriber's repaired webhook gets its events long before their next attempt", async () => {
+    for (const name of ['first', 'second'])
+      await admin('POST /pillars', { tgt_type: 'root', name, value: 1 });
+    await until('two refusals', async () => assert.ok(shop.missing.size >= 2));
+    shop.status = 200;
+    await until('an empty inbox', async () => {
+      const { waiting, unacknowledged } = await admin('GET /services/shop/subscription');
+      assert.deepEqual([shop.missing.size, waiting, unacknowledged], [0, 0, 0]);
+    });
+  });
+
+  test('a hook that hangs is reported before it is killed, and its reader still counts as active', async () => {
+    const [hook, mayEnd] = [path.join(stack.hooksDir, 'pillar-changed', '10-hangs'), path.join(dir, 'end')];
+    await mkdir(path.dirname(hook), { recursive: true });
+    const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${mayEnd} ]; do sleep 1; done\n`;
+    await writeFile(hook, script, { mode: 0o755 });
+    await admin('POST /pillars', { tgt_type: 'root', name: 'hooked', value: 1 });
+    await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u);
+    // This event answers the reader's last open pull.
+    await admin('POST /pillars', { tgt_type: 'root', name: 'behind', value: 1 });
+    await until('an active reader', async () => assert.doesNotMatch(await readStatus(), /no active reader/u));
+    await writeFile(mayEnd, '');
+    await untilGone(/10-hangs/u);
+  });
+});
+
+test('a removed audit log is reported with the command that shows the gap, and no longer verifies', async () => {
+  const verify = () => runCli('audit', 'verify', '--log', stack.auditLog);
+  await until('an anchor', async () => assert.match((await verify()).stdout, /anchors that agree +[1-9]/u));
+  // A rename removes all the files at once.
+  await rename(path.dirname(stack.auditLog), `${path.dirname(stack.auditLog)}.gone`);
+  await untilNamed('dropping', /audit records? dropped.*"colonnade audit find --verb gap"/u);
+  assert.doesNotMatch(await lines(), /audit dead/u);
+  const { code, stdout } = await verify();
+  assert.equal(code, 8, stdout);
+  assert.match(stdout, /first fault +(beginning|anchor)_missing/u);
 });

@@ -152,7 +152,7 @@ test('an event whose hook fails, while it is retried', async () => {
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await publish(1, 'small');
   await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
-  await untilNamed('hook', /The hook 10-fails failed/u);
+  await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
   await rm(hook);
 });
 

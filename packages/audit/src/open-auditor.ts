@@ -48,7 +48,12 @@ export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: Aud
 export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
   const { bus, service, config, logger, metrics } = options;
   const watch = createAuditWatch(logger, metrics);
-  const policy = openPolicySource({ file: config.auditPolicyFile, strict: config.auditStrictPolicy, watch });
+  const policy = openPolicySource({
+    file: config.auditPolicyFile,
+    strict: config.auditStrictPolicy,
+    watch,
+    flows: metrics,
+  });
   return {
     auditor: createAuditor({ bus, service, policy, watch }),
     watch,

@@ -60,6 +60,19 @@ export const FLOWS = {
     urgent: ['failing'],
   },
   job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },
+  file: {
+    what: 'Attempts to reload @',
+    item: 'file',
+    advice: 'Fix the file before the service restarts, because it will not work with this one.',
+  },
+  hook: {
+    what: 'Events held up by the hook @',
+    item: 'event',
+    advice:
+      'The hook is still running, long after its warning timeout. Check the log of hook-runner. If it needs this long, raise its HOOK_WARN_TIMEOUT.',
+    // The wait begins at the hook's warning timeout.
+    waitMs: 60_000,
+  },
   reader: {
     what: 'Messages for @',
     item: 'message',
@@ -78,16 +91,10 @@ export const FLOWS = {
     advice: 'Check that NATS is running and that the stream AUDIT has room.',
     urgent: ['waiting', 'dropping'],
   },
-  audit_policy: {
-    what: 'Changes to the audit policy',
-    item: 'change',
-    advice:
-      'The file is invalid or unreadable, so the previous policy stays in force. Fix it before you restart the service, whose log says what is wrong.',
-  },
   audit_backend: {
     what: 'Writes to the audit @',
     item: 'audit record',
-    advice: 'Check the log of audit-sink. "colonnade audit dead" lists any records that were refused.',
+    advice: 'Check the log of audit-sink.',
     urgent: ['failing', 'dropping'],
   },
   publish: {

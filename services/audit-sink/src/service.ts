@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { createAuditWatch, openPolicySource } from '@colonnade/audit';
 import { type EventFilter, filterBy, type KnownStretches } from '@colonnade/audit-log';
-import { createReloadingPoster } from '@colonnade/audit-webhook';
+import { createReloadingPoster, readKubeconfig } from '@colonnade/audit-webhook';
 import { type Bus, connectService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import {
@@ -13,6 +13,7 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
+import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
 import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
@@ -64,7 +65,9 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const filterOf = (policyFile: string | undefined): EventFilter | undefined => {
     if (policyFile === undefined) return undefined;
     return filterBy(
-      started.use(openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch })),
+      started.use(
+        openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch, flows: metrics }),
+      ),
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
@@ -82,6 +85,13 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   );
   const ingest = await ingestServer(config, bus, telemetry);
   if (ingest !== undefined) started.use(ingest);
+  started.use(
+    watchFiles(metrics, [
+      [config.webhookConfigFile, readKubeconfig],
+      [ingest && config.ingestCertFile, (cert) => checkKeyPair(cert, config.ingestKeyFile)],
+      [ingest && config.ingestClientCaFile, checkCaFile],
+    ]),
+  );
   started.use(
     onHangup(() => {
       void file.reopen();

@@ -109,7 +109,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     gapWritten(gap: Gap) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
       dropped.inc({ backend: gap.backend, reason: gap.reason }, gap.count);
-      flowOf(gap.backend).dropped(gap.count, `a gap record takes their place (${gap.reason})`);
+      const cause = `a gap record takes their place (${gap.reason}), which "colonnade audit find --verb gap" shows`;
+      flowOf(gap.backend).dropped(gap.count, cause);
       logger.error({ ...gap }, 'gap record written');
     },
     gapRefused(gap: Pick<Gap, 'backend' | 'from' | 'to'>) {
@@ -123,7 +124,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
       counted.inc({ backend, outcome: 'dead' });
-      flowOf(backend).dropped(1, `it became a dead letter (${reason})`);
+      flowOf(backend).dropped(1, `it became a dead letter (${reason}), which "colonnade audit dead" lists`);
       logger.error({ backend, seq, reason, detail }, 'dead letter stored');
     },
     becameWriter(file: string, found: string, seq: number) {
@@ -167,6 +168,11 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
     webhookAnswered: (answer: string) => requests.inc({ answer }),
     ingestAnswered: (code: number) => ingested.inc({ code: String(code) }),
+    ingestTlsRefused: (error: unknown) =>
+      logger.error(
+        { err: error },
+        "the ingest endpoint's TLS files were refused; the previous ones stay in use",
+      ),
     ingestAborted(cluster: string) {
       ingested.inc({ code: 'aborted' });
       logger.warn({ cluster }, 'the sender aborted its request');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import type { AuditEvent } from '@colonnade/contracts';
@@ -19,6 +19,7 @@ describe('the ingest endpoint', () => {
   let sink: PreparedSink;
   let url: string;
   let ca: Buffer;
+  let keyFile: string;
   let certificates: Record<'named' | 'unnamed' | 'foreign', Certificate>;
   before(async () => {
     sink = await prepareSink();
@@ -31,6 +32,7 @@ describe('the ingest endpoint', () => {
       foreign: await stranger.issue('kube-apiserver'),
     };
     ca = await readFile(authority.certFile);
+    keyFile = server.keyFile;
     const running = await sink.start({
       INGEST_PORT: '0',
       INGEST_TLS_CERT_FILE: server.certFile,
@@ -88,6 +90,15 @@ describe('the ingest endpoint', () => {
     const event = JSON.parse(line ?? '') as AuditEvent;
     assert.equal(event.kind, 'Event');
     assert.equal(event.apiVersion, 'audit.k8s.io/v1');
+  });
+
+  test('keeps its certificate if the files are unusable at a SIGHUP', async () => {
+    const key = await readFile(keyFile);
+    await writeFile(keyFile, 'not a key');
+    process.emit('SIGHUP');
+    await writeFile(keyFile, key);
+    assert.equal((await send(listOf(eventOf('after-hangup')))).status, 200);
+    await inFile('after-hangup');
   });
 
   test('takes the cluster from the URL, whatever the event claims', async () => {

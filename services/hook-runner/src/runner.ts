@@ -51,6 +51,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
       const { id, event, subject, eventId } = planned;
       const recorded = { id, event, subject, eventId };
       const inventory = await placeInventory(config, planned);
+      using watch = telemetry.watchOf(event, id);
       const result = await runHooks(
         {
           folder: path.join(config.hooksDir, event),
@@ -64,7 +65,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
           unknownStops,
           isRetry: planned.isRetry === true,
         },
-        telemetry.watchOf(event, id),
+        watch,
         store.ledger(recorded),
         signal,
       );

@@ -38,11 +38,24 @@ function hookEvents(logger: Logger, metrics: Metrics) {
     'Bytes of hook output dropped for exceeding the limit.',
     ['event'],
   );
+  /** For each hook, the number of runs that are past their warning timeout. */
+  const overdue = new Map<string, number>();
+  const countOverdue = (name: string, change: 1 | -1) => {
+    const count = (overdue.get(name) ?? 0) + change;
+    overdue.set(name, count);
+    metrics.flow('hook', name).waiting(count);
+  };
   return {
-    /** Returns the callbacks that log and measure one run. */
-    watchOf(event: HookEventName, run: string): RunWatch {
+    /** Returns the callbacks that log and measure one run. Dispose of them when the run has ended. */
+    watchOf(event: HookEventName, run: string): RunWatch & Disposable {
       const about = (hook: string) => ({ event, hook, run });
+      let slowHook: string | undefined;
+      const endWait = () => {
+        if (slowHook !== undefined) countOverdue(slowHook, -1);
+        slowHook = undefined;
+      };
       return {
+        [Symbol.dispose]: endWait,
         onIgnored(ignored) {
           for (const { name, why } of ignored)
             logger.debug({ ...about(name), why }, 'ignoring a file that is not a hook');
@@ -52,9 +65,12 @@ function hookEvents(logger: Logger, metrics: Metrics) {
         onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook output'),
         onSlow(hook, warnMs) {
           slow.inc({ event });
+          slowHook = `${event}/${hook}`;
+          countOverdue(slowHook, 1);
           logger.warn({ ...about(hook), warnMs }, 'hook has exceeded its warning timeout');
         },
         onEnd(result) {
+          endWait();
           hooks.inc({ event, status: result.status });
           seconds.observe({ event }, result.durationMs / 1000);
           if (result.droppedBytes > 0) dropped.inc({ event }, result.droppedBytes);

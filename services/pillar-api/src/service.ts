@@ -15,6 +15,7 @@ import {
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { withReadiness } from '@colonnade/service-kit/vitals';
+import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { findStuckProtections } from './approvals/approvers.ts';
 import { createEmergencySearch } from './approvals/emergencies.ts';
 import { createGate } from './approvals/gate.ts';
@@ -95,6 +96,13 @@ export async function createPillarApi(
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
+  stack.use(
+    watchFiles(metrics, [
+      [config.exchangeCaFile, checkCaFile],
+      [config.storeCaFile, checkCaFile],
+      [config.storeCertificateKeyFile, checkKeyPair],
+    ]),
+  );
   const { auditor, watch } = stack.use(openAuditor({ bus, service: SERVICE.name, config, logger, metrics }));
   const kms = createKms(bus);
   const schemas = stack.use(createSchemas());

@@ -25,6 +25,7 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { withReadiness } from '@colonnade/service-kit/vitals';
+import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
 import type { Answering } from './answering.ts';
 import { askingTwice } from './ask-twice.ts';
@@ -66,6 +67,14 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
 
   await using work = new AsyncDisposableStack();
   const bus = work.use(await connectService('pillar-merger', config, logger, metrics));
+  work.use(
+    watchFiles(metrics, [
+      [config.redisCaFile, checkCaFile],
+      [config.saltBoxRedisCaFile, checkCaFile],
+      [config.storeCaFile, checkCaFile],
+      [config.storeCertificateKeyFile, checkKeyPair],
+    ]),
+  );
   const reader = work.use(await openEstateReader(placeOf(config)));
   const masters = createMasterWatch();
   const estate = createEstateCache({

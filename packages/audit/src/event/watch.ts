@@ -85,12 +85,10 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     },
     policyLoaded({ rules, warnings }) {
       reloads.inc({ outcome: 'loaded' });
-      metrics.flow('audit_policy').waiting(0);
       logger[warnings.length === 0 ? 'info' : 'warn']({ rules, warnings }, 'audit policy loaded');
     },
     policyRefused({ error }) {
       reloads.inc({ outcome: 'refused' });
-      metrics.flow('audit_policy').waiting(1);
       logger.error({ err: error }, 'audit policy refused; the previous policy stays in use');
     },
   };

@@ -3,11 +3,10 @@ import { rename, symlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createMetrics, type Logger } from '@colonnade/service-kit';
+import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { recordingWatch } from '../../test/support.ts';
-import { createAuditWatch } from '../event/watch.ts';
 import { openPolicySource, type PolicySource } from './source.ts';
 
 const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
@@ -138,16 +137,18 @@ test('without a file everything is recorded at Metadata', async () => {
   assert.deepEqual(source.evaluate(request), { level: 'Metadata', omitStages: [], omitManagedFields: false });
 });
 
-test('health reports a refused policy until a valid file is back, even the same one', async () => {
+test('health reports a refused policy until a valid file is back, even the same one', async (t) => {
   await using at = await prepare();
-  const metrics = createMetrics('pillar-api');
-  const watch = createAuditWatch({ info() {}, warn() {}, error() {} } as unknown as Logger, metrics);
-  await using source = openPolicySource({ file: at.file, strict: false, watch, pollMs: 3_600_000 });
-  const waiting = () => metrics.readFlows().map(({ name }) => name);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const flows = createMetrics('pillar-api');
+  await using _source = openPolicySource({ file: at.file, strict: false, watch: at.watch, flows });
+  const errorsAfterCheck = async () => {
+    t.mock.timers.tick(10_000);
+    await nextTurn();
+    return flows.readFlows().map(({ failures }) => failures?.error);
+  };
   await rename(at.file, `${at.file}.away`);
-  source.reload();
-  assert.deepEqual(waiting(), ['audit_policy']);
+  assert.deepEqual(await errorsAfterCheck(), [`audit policy ${at.file}: cannot be read (ENOENT)`]);
   await rename(`${at.file}.away`, at.file);
-  source.reload();
-  assert.deepEqual(waiting(), []);
+  assert.deepEqual(await errorsAfterCheck(), []);
 });

@@ -1,6 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
+import type { Flows } from '@colonnade/service-kit/flow';
 import { startJob } from '@colonnade/service-kit/jobs';
-import type { AuditWatch } from '../event/watch.ts';
+import { watchFiles } from '@colonnade/service-kit/watch-files';
+import { type AuditWatch, silentWatch } from '../event/watch.ts';
 import { compilePolicy, type PolicyEvaluator } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
 import { policyError } from './read-document.ts';
@@ -22,6 +24,8 @@ export type PolicySourceOptions = {
   /** Treats warnings as errors. */
   strict: boolean;
   watch: Pick<AuditWatch, 'policyLoaded' | 'policyRefused'>;
+  /** Tells `colonnade health` while the file is unusable. */
+  flows?: Flows;
   pollMs?: number;
 };
 
@@ -50,17 +54,12 @@ export const DEFAULT_POLICY: AuditPolicy = {
  * @throws ColonnadeError `misconfigured` if the initial policy cannot be loaded
  */
 export function openPolicySource(options: PolicySourceOptions): PolicySource {
-  const { file, strict, watch, pollMs = 1000 } = options;
+  const { file, strict, watch, flows, pollMs = 1000 } = options;
   if (file === undefined) return fixedSource();
   let state = fingerprintOf(file);
   let text = read(file);
   let evaluator = load(text, strict, watch, file);
 
-  // Forgetting the text makes the next good file count as loaded, even if it is the same as the current policy.
-  const refuse = (error: unknown): void => {
-    text = Buffer.alloc(0);
-    watch.policyRefused({ error });
-  };
   const reload = (): boolean => {
     try {
       state = fingerprintOf(file);
@@ -70,7 +69,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
       evaluator = load(now, strict, watch, file);
       return true;
     } catch (error) {
-      refuse(error);
+      watch.policyRefused({ error });
       return false;
     }
   };
@@ -85,11 +84,9 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     everyMs: pollMs,
     waitsFirst: true,
     run: look,
-    logFailure(error) {
-      state = '';
-      refuse(error);
-    },
+    logFailure: (error) => watch.policyRefused({ error }),
   });
+  const checking = watchFiles(flows, [[file, () => load(read(file), strict, silentWatch, file)]]);
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);
   return {
@@ -98,6 +95,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     async [Symbol.asyncDispose]() {
       process.off('SIGHUP', onSignal);
       await watching.stop();
+      await checking[Symbol.asyncDispose]();
     },
   };
 }

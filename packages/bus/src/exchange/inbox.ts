@@ -124,7 +124,7 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
 }
 
 /** The operations for subscribers that receive events over HTTP. */
-export function inboxReader({ connection, manager, stream, service }: InboxPlace) {
+export function inboxReader({ connection, manager, stream, service, subjects }: InboxPlace) {
   const { next, ack } = subjectsOfService(service);
   const fetch = async (batch: number, waitMs: number): Promise<InboxEvent[]> => {
     const request = JSON.stringify(
@@ -149,6 +149,18 @@ export function inboxReader({ connection, manager, stream, service }: InboxPlace
     async take(limit: number, waitMs: number) {
       const due = await fetch(limit, 0);
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
+    },
+    /** Reads the first event after `afterSeq` that was delivered but not acknowledged, without using up an attempt. */
+    async peekUnacknowledged(afterSeq: number) {
+      const { delivered } = await manager.consumers.info(stream, service);
+      const [event] = await readStream(connection, stream, {
+        from: { afterSeq },
+        limit: 1,
+        subject: subjects.event,
+      });
+      if (event === undefined || event.seq > delivered.stream_seq) return undefined;
+      // The server finds an event by the second number of its receipt.
+      return { seq: event.seq, receipt: `1.${event.seq}.0.0.0`, attempt: 0, payload: event.payload };
     },
     /** Restarts the acknowledgement timer while the subscriber is still working on the event. */
     prolong: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),

@@ -101,7 +101,8 @@ function report(
   const named = (text: string) => text.replaceAll('@', () => first.about);
   const subjects = what.includes('@') ? '' : nameSome(seen.map((one) => one.about));
   const hosts = nameSome(seen.map(({ host }) => host));
-  const where = hosts && `Reported by ${first.service} on ${hosts}${subjects && ` for ${subjects}`}.`;
+  const services = nameSome(seen.map(({ service }) => service));
+  const where = hosts && `Reported by ${services} on ${hosts}${subjects && ` for ${subjects}`}.`;
   const problem = {
     urgency: urgent?.includes(rule) ? 'now' : 'soon',
     title: named(what) + outcome,

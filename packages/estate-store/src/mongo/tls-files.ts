@@ -1,6 +1,6 @@
-import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
+import { checkAuthorities } from '@colonnade/service-kit/watch-files';
 import type { MongoClient, MongoClientOptions } from 'mongodb';
 import type { MongoOptions } from './options.ts';
 
@@ -54,19 +54,6 @@ function read({ caFile, certificateKeyFile }: TlsFiles): Material {
   // Throws if the certificate is invalid or the key does not match it.
   createSecureContext({ cert: pair, key: pair });
   return { ca, cert: pair, key: pair };
-}
-
-/**
- * Node.js silently treats an invalid CA file as an empty list, and then trusts no server.
- * @throws Error
- */
-function checkAuthorities(pem: string): void {
-  const begun = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
-  const whole =
-    pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----.*?-----END [A-Z0-9 ]*CERTIFICATE-----/gsu) ?? [];
-  if (whole.length === 0 || whole.length < begun.length)
-    throw new Error('the certificate is missing or incomplete');
-  for (const one of whole) new X509Certificate(one);
 }
 
 function fill(lists: Material, now: Material): void {

@@ -53,7 +53,7 @@ type IngestOptions = {
 
 export type IngestServer = AsyncDisposable & {
   url: string;
-  /** Rereads the certificate, key and CA. */
+  /** Rereads the certificate, key and CA, and keeps the previous ones if they are unusable. */
   reload(): void;
 };
 
@@ -115,7 +115,13 @@ export async function startIngest(
   const { port, address, family } = server.address() as AddressInfo;
   return {
     url: `https://${family === 'IPv6' ? `[${address}]` : address}:${port}`,
-    reload: () => server.setSecureContext(readTls(options)),
+    reload() {
+      try {
+        server.setSecureContext(readTls(options));
+      } catch (error) {
+        deps.telemetry.ingestTlsRefused(error);
+      }
+    },
     async [Symbol.asyncDispose]() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       server.closeIdleConnections();

@@ -78,10 +78,15 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
   const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
   const about = subject.replace(/^\/masters\/([^/]+)\/minions\/([^/]+)$/u, '$2 on $1');
   const said = [`${event} for ${about}`, result?.reason ?? fault, result?.message].filter(Boolean).join(': ');
-  const detail = clipText(said, DETAIL_CHARS);
+  const detail = `${clipText(said, DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event)}`;
   return [
     { check: 'hook', about: event, problem: { urgency: 'now', title, detail, run: { event, subject } } },
   ];
+}
+
+function adviseRerun(event: string): string {
+  const command = event.startsWith('policy-generation-') ? 'generation run --all' : `hooks run ${event}`;
+  return `Once it is fixed, a successful "colonnade ${command}" clears this.`;
 }
 
 /** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */

@@ -6,19 +6,19 @@ import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
 /**
  * Reports a webhook that is not receiving events. Only admins may see its URL and errors, so the problem includes
  * neither.
- * @param events the number of events in its inbox
+ * @param oldestAtMs when the oldest event entered its inbox, or undefined if the inbox is empty
  */
 export function judgeWebhook(
   about: string,
   state: WebhookState,
-  events: number,
+  oldestAtMs: number | undefined,
   origins: readonly string[] | undefined,
 ): Finding[] {
-  const found = (what: string, detail: string): Finding[] => [
+  const found = (what: string, detail: string, urgency: 'now' | 'soon' = 'now'): Finding[] => [
     {
       check: 'webhook',
       about,
-      problem: { urgency: 'now', title: `The webhook of ${about} ${what}`, detail },
+      problem: { urgency, title: `The webhook of ${about} ${what}`, detail },
     },
   ];
   const get = `"colonnade subscription get ${about}"`;
@@ -26,11 +26,15 @@ export function judgeWebhook(
     return found('is not allowed', `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${get} shows its URL.`);
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
-  if (isPaused(state) && pausedUntilMs - failingSinceMs >= HEALTH_CHECKS.webhook.limits.failingMs)
+  const { failingMs, pausedMs } = HEALTH_CHECKS.webhook.limits;
+  if (isPaused(state) && pausedUntilMs - failingSinceMs >= pausedMs)
     return found(
       `is paused until ${viewTime(pausedUntilMs)}`,
       `Run ${get} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
-  if (events === 0 || failedMs - failingSinceMs < HEALTH_CHECKS.webhook.limits.failingMs) return [];
-  return found(`has failed since ${viewTime(failingSinceMs)}`, `Run ${get} to see why.`);
+  if (oldestAtMs === undefined || failedMs < oldestAtMs || Date.now() - oldestAtMs < failingMs) return [];
+  const advice = `Run ${get} to see why. Once the receiver works, waiting events are sent within minutes.`;
+  return state.failingSinceMs === undefined
+    ? found(`has not taken an event from ${viewTime(oldestAtMs)}`, advice, 'soon')
+    : found(`has failed since ${viewTime(failingSinceMs)}`, advice);
 }

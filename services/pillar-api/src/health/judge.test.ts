@@ -82,18 +82,25 @@ test('the service event stream is urgent as soon as one service could be rejecte
   assert.deepEqual([0.6, 0.75, 0.795].map(judge), [undefined, 'soon', 'now']);
 });
 
-test('a webhook is a problem if it is not allowed, or has been failing or paused for a long time', () => {
-  const [url, now, hour] = ['https://a.example/events', Date.now(), 3_600_000];
-  const judge = (state: object, events = 1, origins = ['https://a.example']) =>
-    titlesOf(judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, events, origins)).join();
-  assert.match(judge({}, 0, []), /is not allowed/u);
-  assert.match(judge({ pausedUntilMs: now + hour }), /is paused until/u);
-  assert.match(judge({ failingSinceMs: now - hour }), /has failed since/u);
-  const passing = [{}, { failingSinceMs: now - 1000 }, { pausedUntilMs: now + 60_000 }];
-  assert.deepEqual(
-    [...passing.map((state) => judge(state)), judge({ failingSinceMs: now - hour }, 0)],
-    ['', '', '', ''],
-  );
+test('a webhook is a problem if it is not allowed, is paused for long, or has not taken an old event', () => {
+  const [url, now, minute] = ['https://a.example/events', Date.now(), 60_000];
+  const judge = (state: object, oldestAtMs?: number, origins = ['https://a.example']) =>
+    judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, oldestAtMs, origins)
+      .map(({ problem }) => `${problem?.urgency}: ${problem?.title}`)
+      .join();
+  assert.match(judge({}, undefined, []), /is not allowed/u);
+  assert.match(judge({ pausedUntilMs: now + 60 * minute }, now), /is paused until/u);
+  const old = now - 3 * minute;
+  assert.match(judge({ failingSinceMs: old }, old), /^now: .* has failed since/u);
+  assert.match(judge({ successMs: now }, old), /^soon: .* has not taken an event from/u);
+  const passing = [
+    judge({}, now),
+    judge({ failingSinceMs: now - 1000 }, now - 1000),
+    judge({ pausedUntilMs: now + minute }, now),
+    judge({ failingSinceMs: now - 60 * minute }),
+    judge({ error: { why: 'before the backlog', atMs: old - 1 } }, old),
+  ];
+  assert.deepEqual(passing, ['', '', '', '', '']);
 });
 
 const subscription = JSON.stringify({

@@ -115,11 +115,11 @@ async function examineInbox(
   const { service, id, wants } = subscriber;
   const fill = await inbox.readFill();
   if (fill.subscription !== id) return undefined;
+  const oldestAtMs = fill.events === 0 ? undefined : await inbox.readOldestAtMs();
   const webhook =
     wants.webhook === undefined
       ? []
-      : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), fill.events, webhookOrigins);
-  const oldestAtMs = fill.events === 0 ? undefined : await inbox.readOldestAtMs();
+      : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), oldestAtMs, webhookOrigins);
   const waiting = judgeStates([
     { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
   ]);

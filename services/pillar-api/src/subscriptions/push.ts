@@ -26,6 +26,11 @@ const BUSY_POLL_MS = 100;
 const PROLONG_MS = 500;
 /** The minimum interval between state writes, and the interval between reads during a pause. */
 const STATE_MS = 1000;
+/**
+ * After this long without a failure, the waiting events are posted again one by one until one fails. Their next
+ * attempts may be hours away, so a repaired webhook would otherwise stay behind.
+ */
+const CATCH_UP_MS = 45_000;
 
 /**
  * Posts an inbox's events to a webhook. Each request has its own slot, so one that hangs does not block the others. The
@@ -96,6 +101,26 @@ export async function openPush(
     }
   };
 
+  const begin = (event: InboxEvent, signal: AbortSignal, prolongedMs: number) => {
+    const ended = post(event, signal)
+      .catch((thrown) => void faults.push(thrown))
+      .finally(() => open.delete(event));
+    open.set(event, { ended, prolongedMs });
+  };
+
+  /** The position moves past an event that fails again, so that it cannot block the others. */
+  let position = { seq: 0, atMs: 0 };
+  const findWaiting = async () => {
+    if (state.error === undefined || open.size > 0) return undefined;
+    const quietSinceMs = Math.max(state.error.atMs, position.seq === 0 ? position.atMs : 0);
+    if (Date.now() - quietSinceMs < CATCH_UP_MS) return undefined;
+    const mayStartOver = position.seq > 0 && state.error.atMs >= position.atMs;
+    const next = await inbox.peekUnacknowledged(position.seq);
+    const event = next ?? (mayStartOver ? await inbox.peekUnacknowledged(0) : undefined);
+    position = { seq: event?.seq ?? 0, atMs: Date.now() };
+    return event;
+  };
+
   return async (signal) => {
     if (faults.length > 0) throw faults.splice(0)[0];
     await shareState();
@@ -106,13 +131,12 @@ export async function openPush(
     }
     if (isPaused(state) && open.size === 0 && state === written.state) return { pauseMs: STATE_MS };
     const free = isPaused(state) ? 0 : LIMITS.webhookRequests - open.size;
-    const events = free === 0 ? [] : await inbox.take(free, open.size === 0 ? TAKE_MS : 0);
-    for (const event of events) {
-      const ended = post(event, signal)
-        .catch((thrown) => void faults.push(thrown))
-        .finally(() => open.delete(event));
-      open.set(event, { ended, prolongedMs: performance.now() });
-    }
+    const waiting = free === 0 ? undefined : await findWaiting();
+    // Prolonging this request would postpone the event's next regular attempt.
+    if (waiting !== undefined) begin(waiting, signal, Number.POSITIVE_INFINITY);
+    const room = waiting === undefined ? free : free - 1;
+    const events = room === 0 ? [] : await inbox.take(room, open.size === 0 ? TAKE_MS : 0);
+    for (const event of events) begin(event, signal, performance.now());
     if (open.size > 0)
       await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(open.values(), ({ ended }) => ended)]);
     return 'more';

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { makeAuthority } from '../../../test/support/certificates.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { checkCaFile, checkKeyPair } from './watch-files.ts';
+
+test("an empty or truncated CA file is unusable, and so is a certificate with another one's key", async () => {
+  await using dir = await tempDir('watch-files');
+  const authority = await makeAuthority(dir.path, 'ours');
+  const [one, other] = [await authority.issue('one'), await authority.issue('other')];
+  checkCaFile(authority.certFile);
+  checkKeyPair(one.certFile, one.keyFile);
+  assert.throws(() => checkKeyPair(one.certFile, other.keyFile), { code: 'misconfigured' });
+  const pem = await readFile(authority.certFile, 'utf8');
+  for (const text of ['', pem + pem.slice(0, 200)]) {
+    await writeFile(authority.certFile, text);
+    assert.throws(() => checkCaFile(authority.certFile), { code: 'misconfigured' });
+  }
+});
