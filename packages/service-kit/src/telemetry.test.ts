@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogger } from './telemetry.ts';
+import { createLogger, createMetrics } from './telemetry.ts';
 
 test('redacts secret fields at every supported depth', () => {
   const lines: string[] = [];
@@ -15,3 +15,15 @@ test('redacts secret fields at every supported depth', () => {
   assert.match(lines[0] ?? '', /"msg":"constant"/u);
   assert.match(lines[1] ?? '', /"inner"/u);
 });
+
+test("the first scrape has the event loop's lag, and the CPU time that was used before it", async () => {
+  const metrics = createMetrics('x');
+  const { user, system } = process.cpuUsage();
+  for (const text of await Promise.all([metrics.render(), metrics.render()]))
+    assert.ok(sampleOf(text, 'process_cpu_seconds_total') >= (user + system) / 1e6, text);
+  assert.ok(sampleOf(await createMetrics('x').render(), 'nodejs_eventloop_lag_mean_seconds') > 0);
+});
+
+function sampleOf(text: string, name: string): number {
+  return Number(new RegExp(`^${name}\\{.*\\} (.+)$`, 'mu').exec(text)?.[1]);
+}

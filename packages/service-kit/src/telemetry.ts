@@ -1,6 +1,7 @@
 import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { createFlows, type Flows, type Meters } from './flow.ts';
+import { addProcessMetrics } from './process-metrics.ts';
 import { currentTraceId } from './spans.ts';
 
 export type Logger = PinoLogger;
@@ -90,7 +91,7 @@ const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0
 export function createMetrics(service: string): Metrics {
   const registry = new Registry();
   registry.setDefaultLabels({ service });
-  collectDefaultMetrics({ register: registry });
+  let processMetrics: Promise<void> | undefined;
   const registers = [registry];
   const named = (name: string) => `colonnade_${name}`;
   const kinds: Omit<Metrics, keyof Flows> = {
@@ -99,7 +100,11 @@ export function createMetrics(service: string): Metrics {
     gauge: (name, help, labels) => new Gauge({ name: named(name), help, labelNames: [...labels], registers }),
     histogram: (name, help, labels, buckets = BUCKETS_SECONDS) =>
       new Histogram({ name: named(name), help, labelNames: [...labels], buckets: [...buckets], registers }),
-    render: () => registry.metrics(),
+    async render() {
+      processMetrics ??= addProcessMetrics(registry);
+      await processMetrics;
+      return await registry.metrics();
+    },
     contentType: registry.contentType,
   };
   return { ...kinds, ...createFlows(kinds) };
