@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
+import { PRELOADS } from './adapter-suite/harness.ts';
 
 const WRITER = new URL('./suite-writer.ts', import.meta.url).pathname;
 
@@ -13,7 +14,8 @@ async function createHarness(): Promise<EstateHarness> {
   return {
     openStore: (options) => openSqliteStore({ path, ...options }),
     openReader: () => openSqliteReader({ path }),
-    spawnWriter: () => spawn(process.execPath, [WRITER, path], { stdio: ['ignore', 'pipe', 'inherit'] }),
+    spawnWriter: () =>
+      spawn(process.execPath, [...PRELOADS, WRITER, path], { stdio: ['ignore', 'pipe', 'inherit'] }),
     [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }),
   };
 }

@@ -2,7 +2,6 @@ import { readdirSync } from 'node:fs';
 import { describe } from 'node:test';
 import type { CreateHarness } from './harness.ts';
 
-export { runSuiteWriter } from './crash-writer.ts';
 export type { CreateHarness, EstateHarness } from './harness.ts';
 
 const others = readdirSync(import.meta.dirname).filter((name) => name !== 'adapter-suite.ts');

@@ -22,6 +22,9 @@ export interface EstateHarness extends AsyncDisposable {
   spawnWriter(): ChildProcess;
 }
 
+/** The runner's preloads, with which a writer loads the bundled libraries and starts several times faster. */
+export const PRELOADS = process.execArgv.filter((flag) => flag.startsWith('--import='));
+
 export type StoreOptions = { changeTicksKept?: number; newIncarnation?: boolean };
 
 export type CreateHarness = () => Promise<EstateHarness>;
