@@ -12,6 +12,12 @@ const NO_BROKEN_REFERENCE = /\+ undefined\s+- 'breaks_references'/u;
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    reason: 'The problem of a failed hook ends with the command that clears it. Its title is the same.',
+    tests: [
+      { file: 'test/e2e/docs-examples.long.test.ts', name: 'monitoring.md', error: /Once it is fixed/u },
+    ],
+  },
+  {
     reason:
       'The advice for a service that does not answer also covers a frozen process. Its title is the same.',
     tests: [
