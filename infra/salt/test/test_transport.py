@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import threading
 import unittest
+from unittest import mock
 
 import redis
 from colonnade_salt.lib.api import ApiError, call_api
@@ -72,6 +73,12 @@ class Transport(ModuleCase):
             options = {"api_url": f"https://127.0.0.1:{server.server_port}", "api_ca": self.file("ca.pem")}
             with self.assertRaisesRegex(ApiError, "IP address mismatch"):
                 call_api(options, "token", "GET", "/health")
+
+    def test_a_call_over_plain_http_loads_no_certificates(self):
+        with mock.patch.object(ssl.SSLContext, "load_default_certs") as load:
+            with self.assertRaisesRegex(ApiError, "ConnectionRefusedError"):
+                call_api({"api_url": f"http://127.0.0.1:{free_port()}"}, "token", "GET", "/health")
+        load.assert_not_called()
 
     def test_a_unix_socket(self):
         path = self.file("redis.sock")

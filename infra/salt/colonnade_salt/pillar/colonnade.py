@@ -152,13 +152,15 @@ def _lib_api(__name__):
         local = base.hostname in ("127.0.0.1", "::1", "localhost")
         if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
             raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https to keep the token secret")
-        handlers = [urllib.request.ProxyHandler({}), _NoRedirect()]
         if base.scheme == "https":
             try:
                 context = ssl.create_default_context(cafile=options.get("api_ca"))
             except OSError:
                 raise ApiError("COLONNADE_MISCONFIGURED: cannot read a certificate from api_ca") from None
-            handlers.append(urllib.request.HTTPSHandler(context=context))
+        else:
+            # Without a context, Python 3.12 and later load the system's certificates, which takes longer than the call.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        handlers = urllib.request.ProxyHandler({}), _NoRedirect(), urllib.request.HTTPSHandler(context=context)
         return urllib.request.build_opener(*handlers)
 
     def _problem_of(error):
