@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
-import { installRelease, LAST_RELEASE, RELEASES } from '../upgrade/release.ts';
+import { LAST_RELEASE, RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { MINION, type Scene, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };
@@ -26,7 +26,7 @@ async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Hos
  * module.
  */
 export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
-  const releases = { first: CHECKOUT, second: await installRelease(LAST_RELEASE) };
+  const releases = { first: CHECKOUT, second: await unpackRelease(LAST_RELEASE) };
   const compiled = Object.entries(releases).map(([id, release]) =>
     compileOn(scene, { id, release, isSealed: true }),
   );
@@ -38,7 +38,7 @@ export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
  * Checks that release 0.2's module still works when the mergers have a key, and never silently ignores `bridge_key`.
  */
 export async function checkOldModule(scene: Scene): Promise<void> {
-  const release = await installRelease(RELEASES['0.2']);
+  const release = await unpackRelease(RELEASES['0.2']);
   const plain = await compileOn(scene, { id: 'old', release, isSealed: false });
   assert.equal(plain.db_password, SECRET, String(plain._errors));
   const sealed = await compileOn(scene, { id: 'old', release, isSealed: true });
