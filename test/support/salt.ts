@@ -145,7 +145,8 @@ spec = importlib.util.find_spec('async_timeout')
 if spec: print(spec.submodule_search_locations[0])`;
   const { stdout } = await run(python, ['-c', program]);
   for (const folder of stdout.trim().split('\n')) {
-    await cp(folder, path.join(lib, path.basename(folder)), { recursive: true });
+    // Python compiles a module again if its timestamp has changed.
+    await cp(folder, path.join(lib, path.basename(folder)), { recursive: true, preserveTimestamps: true });
   }
 }
 
