@@ -107,7 +107,11 @@ describe('flows', { concurrency: true }, () => {
     const written = await admin('POST /pillars', { tgt_type: 'root', name: 'motd', value: 'hello' });
     await untilNamed('failing', withError);
     assert.doesNotMatch(await lines(), /hunter2/u);
-    await until('status to report it', async () => assert.match(await readStatus(), withError));
+    await until('status to report it and fail', async () => {
+      const { code, stderr } = await runCli('status');
+      assert.match(stderr, withError);
+      assert.equal(code, 8);
+    });
     await t.test('Prometheus alerts', { skip: withoutPromtool }, async () => {
       await until('the alert', () => lines().then(() => assertWebhookAlerts(1)));
     });
@@ -194,7 +198,9 @@ describe('flows', { concurrency: true }, () => {
     await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u);
     // This event answers the reader's last open pull.
     await admin('POST /pillars', { tgt_type: 'root', name: 'behind', value: 1 });
-    await until('an active reader', async () => assert.doesNotMatch(await readStatus(), /no active reader/u));
+    await until('an active reader', async () =>
+      assert.doesNotMatch(await readStatus(), /EVENTS\S* has no active reader/u),
+    );
     await writeFile(mayEnd, '');
     await untilGone(/10-hangs/u);
   });

@@ -27,7 +27,7 @@ test('reports a service and a reader that never respond', async () => {
   assert.deepEqual((await look(8000, 0)).faults, ['pillar-api', 'AUDIT/file']);
 });
 
-test('a reader that is busy with its messages is active, as long as its service responds', async () => {
+test('a reader that is running hooks is active, but a stuck audit reader is not', async () => {
   const unreadWith = async (services: string[], ...readers: string[]) => {
     const consumers = readers.map((one) => {
       const [stream, name] = one.split('/');
@@ -39,12 +39,8 @@ test('a reader that is busy with its messages is active, as long as its service 
     };
     return (await probeServices(inspector, [], 5000)).unread;
   };
-  assert.deepEqual(
-    await unreadWith(['hook-runner', 'audit-sink'], 'EVENTS/hook-runner', 'AUDIT/webhook'),
-    [],
-  );
+  assert.deepEqual(await unreadWith(['hook-runner', 'audit-sink'], 'EVENTS/hook-runner', 'AUDIT/webhook'), [
+    'AUDIT/webhook',
+  ]);
   assert.deepEqual(await unreadWith(['audit-sink'], 'EVENTS/hook-runner'), ['EVENTS/hook-runner']);
-  // Either log may be the one whose audit-sink is gone.
-  assert.deepEqual(await unreadWith(['audit-sink'], 'AUDIT/copy'), ['AUDIT/copy']);
-  assert.deepEqual(await unreadWith(['audit-sink', 'audit-sink'], 'AUDIT/copy'), []);
 });

@@ -1,5 +1,5 @@
 import type { ConsumerLag, Inspector, ServiceInstance } from '@colonnade/bus';
-import { POSSIBLE_CONSUMERS } from '@colonnade/contracts';
+import { AUDIT_STREAM } from '@colonnade/contracts';
 
 /** The timeout for the first attempt. A service that takes longer is reported as slow. */
 export const PROMPT_MS = 1000;
@@ -30,16 +30,13 @@ export async function probeServices(
 }
 
 /**
- * A reader sends no pull while it works on its messages. But NATS also lists the messages of a dead reader as in
- * progress, so its service must respond too.
+ * hook-runner sends no pull while a hook runs. But NATS also lists the messages of a dead reader as in progress, so
+ * hook-runner must respond too. An audit reader that stops pulling is stuck, for example on a full disk.
  */
 function unreadOf(consumers: readonly ConsumerLag[], services: readonly ServiceInstance[]): string[] {
-  const logs = consumers.some(({ name }) => name === 'copy') ? 2 : 1;
-  const isBusy = ({ stream, name, unacknowledged }: ConsumerLag) => {
-    const user = POSSIBLE_CONSUMERS.find((one) => one.stream === stream && one.durable === name)?.user;
-    const running = services.filter((one) => one.name === user).length;
-    return unacknowledged > 0 && running >= (user === 'audit-sink' ? logs : 1);
-  };
+  const runsHooks = services.some(({ name }) => name === 'hook-runner');
+  const isBusy = ({ stream, unacknowledged }: ConsumerLag) =>
+    runsHooks && stream !== AUDIT_STREAM && unacknowledged > 0;
   return consumers
     .filter((one) => one.readers === 0 && !isBusy(one))
     .map(({ stream, name }) => `${stream}/${name}`);
