@@ -244,8 +244,8 @@ export const HEALTH_CHECKS = {
   webhook: {
     kind: 'stream',
     needs: ['store', 'exchange'],
-    limits: { failingMs: 120_000, pausedMs: 300_000 },
-    when: "a subscriber's webhook isn't in `WEBHOOK_ORIGINS`, is paused for {pausedMs} or more, or has failed while an event has been waiting for {failingMs}. This is urgent unless it takes other events",
+    limits: { failingMs: 300_000, waitMs: 120_000 },
+    when: "a subscriber's webhook isn't in `WEBHOOK_ORIGINS`, has been failing for {failingMs}, or is paused for {failingMs} or more. It is also reported, but not as urgent, if it fails while an event has been waiting for {waitMs}",
     alert: 'WebhookFails',
     summary: 'The webhook of @ is not receiving events.',
   },

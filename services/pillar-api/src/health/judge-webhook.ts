@@ -26,15 +26,16 @@ export function judgeWebhook(
     return found('is not allowed', `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${get} shows its URL.`);
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
-  const { failingMs, pausedMs } = HEALTH_CHECKS.webhook.limits;
-  if (isPaused(state) && pausedUntilMs - failingSinceMs >= pausedMs)
+  const { failingMs, waitMs } = HEALTH_CHECKS.webhook.limits;
+  if (isPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
     return found(
       `is paused until ${viewTime(pausedUntilMs)}`,
       `Run ${get} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
-  if (oldestAtMs === undefined || failedMs < oldestAtMs || Date.now() - oldestAtMs < failingMs) return [];
+  if (oldestAtMs === undefined) return [];
   const advice = `Run ${get} to see why. Once the receiver works, waiting events are sent within minutes.`;
-  return state.failingSinceMs === undefined
-    ? found(`has not taken an event from ${viewTime(oldestAtMs)}`, advice, 'soon')
-    : found(`has failed since ${viewTime(failingSinceMs)}`, advice);
+  if (failedMs - failingSinceMs >= failingMs)
+    return found(`has failed since ${viewTime(failingSinceMs)}`, advice);
+  if (failedMs < oldestAtMs || Date.now() - oldestAtMs < waitMs) return [];
+  return found(`has not accepted an event from ${viewTime(oldestAtMs)}`, advice, 'soon');
 }

@@ -82,7 +82,7 @@ test('the service event stream is urgent as soon as one service could be rejecte
   assert.deepEqual([0.6, 0.75, 0.795].map(judge), [undefined, 'soon', 'now']);
 });
 
-test('a webhook is a problem if it is not allowed, is paused for long, or has not taken an old event', () => {
+test('a webhook is a problem if it is not allowed, has long been failing or paused, or refuses an old event', () => {
   const [url, now, minute] = ['https://a.example/events', Date.now(), 60_000];
   const judge = (state: object, oldestAtMs?: number, origins = ['https://a.example']) =>
     judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, oldestAtMs, origins)
@@ -91,8 +91,9 @@ test('a webhook is a problem if it is not allowed, is paused for long, or has no
   assert.match(judge({}, undefined, []), /is not allowed/u);
   assert.match(judge({ pausedUntilMs: now + 60 * minute }, now), /is paused until/u);
   const old = now - 3 * minute;
-  assert.match(judge({ failingSinceMs: old }, old), /^now: .* has failed since/u);
-  assert.match(judge({ successMs: now }, old), /^soon: .* has not taken an event from/u);
+  assert.match(judge({ failingSinceMs: now - 5 * minute }, now), /^now: .* has failed since/u);
+  for (const state of [{ failingSinceMs: old }, { successMs: now }])
+    assert.match(judge(state, old), /^soon: .* has not accepted an event from/u);
   const passing = [
     judge({}, now),
     judge({ failingSinceMs: now - 1000 }, now - 1000),

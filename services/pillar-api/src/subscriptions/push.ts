@@ -112,9 +112,11 @@ export async function openPush(
   let position = { seq: 0, atMs: 0 };
   const findWaiting = async () => {
     if (state.error === undefined || open.size > 0) return undefined;
-    const quietSinceMs = Math.max(state.error.atMs, position.seq === 0 ? position.atMs : 0);
+    // Count from the end of a pause, or an event that always causes one would leave no time for the others.
+    const { error, pausedUntilMs = 0 } = state;
+    const quietSinceMs = Math.max(error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0);
     if (Date.now() - quietSinceMs < CATCH_UP_MS) return undefined;
-    const mayStartOver = position.seq > 0 && state.error.atMs >= position.atMs;
+    const mayStartOver = position.seq > 0 && error.atMs >= position.atMs;
     const next = await inbox.peekUnacknowledged(position.seq);
     const event = next ?? (mayStartOver ? await inbox.peekUnacknowledged(0) : undefined);
     position = { seq: event?.seq ?? 0, atMs: Date.now() };
