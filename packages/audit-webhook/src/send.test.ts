@@ -80,10 +80,25 @@ describe('a webhook that accepts only empty lists', () => {
 });
 
 describe('a webhook that rejects one event', () => {
-  test('or several in a row is not blocked by them', async () => {
+  test('is not blocked by several in a row', async () => {
     const bad = ['bad-1', 'bad-2', 'bad-3', 'bad-4'];
     const { send, failures } = connect((ids) => (ids.some((id) => bad.includes(id)) ? 400 : 200));
     assert.deepEqual([await send(...bad, 'a'), await send(...bad), failures], [bad, bad, []]);
+  });
+
+  test('is not blocked if the last event of the list is bad too', async () => {
+    const { send, delivered } = connect((ids) => (ids.some((id) => id.startsWith('bad')) ? 400 : 200));
+    const bad = ['bad-1', 'bad-2', 'bad-3'];
+    assert.deepEqual(await send(...bad, 'a', 'bad-4'), [...bad, 'bad-4']);
+    assert.deepEqual(new Set(delivered), new Set('a'));
+  });
+
+  test('is not blocked if it now rejects an event that it accepted earlier', async () => {
+    let stale: string[] = [];
+    const { send } = connect((ids) => (ids.some((id) => stale.includes(id)) ? 400 : 200));
+    await send('a');
+    stale = ['a', 'b', 'c', 'd'];
+    assert.deepEqual(await send('b', 'c', 'd', 'e'), ['b', 'c', 'd']);
   });
 
   test('gets the others once and in order, and is not failing', async () => {

@@ -49,20 +49,24 @@ export function createListSender(given: SendOptions): SendList {
       given.onFailure(error, attempt);
     },
   };
-  const listProbes = (other: Item | undefined): Item[][] => [
-    ...(refusedInARow < DOUBTED_AFTER ? [[]] : []),
-    ...(other === undefined ? [] : [[other]]),
-  ];
+  const listProbes = (item: Item, list: readonly Item[]): Item[][] => {
+    const isDoubted = refusedInARow >= DOUBTED_AFTER;
+    const others = isDoubted || lastDelivered === undefined ? list.filter((one) => one !== item) : [];
+    // Try a different event after each failure, because this one may be bad too.
+    const other = others.at(-1 - (failures % Math.max(others.length, 1)));
+    return [...(isDoubted ? [] : [[]]), ...[lastDelivered, other].flatMap((one) => (one ? [[one]] : []))];
+  };
+  /** @param list the whole list, of which `items` is a part */
   const send = async <T extends Item>(
     items: readonly T[],
-    neighbor: Item | undefined,
+    list: readonly Item[],
     signal: AbortSignal,
   ): Promise<Sent<T>> => {
     const [only] = items.length === 1 ? items : [];
     const attempt = () =>
       only === undefined
         ? postOnce(items, options, signal)
-        : postAlone(only, listProbes(lastDelivered ?? neighbor), options, signal);
+        : postAlone(only, listProbes(only, list), options, signal);
     const status = await retryUntilAnswered(attempt, options, signal);
     if (!REFUSED.has(status)) {
       lastDelivered = items.at(-1);
@@ -74,21 +78,18 @@ export function createListSender(given: SendOptions): SendList {
       return { refused: [{ item: only, status }] };
     }
     const middle = Math.ceil(items.length / 2);
-    const first = await send(items.slice(0, middle), neighbor ?? items.at(-1), signal);
-    const second = await send(items.slice(middle), neighbor, signal);
+    const first = await send(items.slice(0, middle), list, signal);
+    const second = await send(items.slice(middle), list, signal);
     return { refused: [...first.refused, ...second.refused] };
   };
   return async (items, signal) => {
     if (items.length === 0) return { refused: [] };
     const failuresBefore = failures;
-    const sent = await send(items, undefined, signal);
+    const sent = await send(items, items, signal);
     if (failures === failuresBefore || sent.refused.length === 0) return sent;
     // These rejections may have been the beginning of the outage.
-    return await send(
-      sent.refused.map(({ item }) => item),
-      undefined,
-      signal,
-    );
+    const refused = sent.refused.map(({ item }) => item);
+    return await send(refused, items, signal);
   };
 }
 
