@@ -10,6 +10,9 @@ type WatchedFile = readonly [file: string | undefined, check: (file: string) => 
 
 const EVERY_MS = 10_000;
 
+/** The last valid contents of each CA file. Parsing a system's bundle blocks the process for 100 ms. */
+const validAuthorities = new Map<string, string>();
+
 /**
  * Tells `colonnade health` about reloadable files that have become unusable. A service carries on with what it last
  * loaded, so nothing else may fail until it restarts.
@@ -26,7 +29,9 @@ export function watchFiles(flows: Flows | undefined, files: readonly WatchedFile
 /** @throws ColonnadeError `misconfigured` */
 export function checkCaFile(file: string): void {
   try {
-    checkAuthorities(readFileSync(file, 'latin1'));
+    const pem = readFileSync(file, 'latin1');
+    if (pem !== validAuthorities.get(file)) checkAuthorities(pem);
+    validAuthorities.set(file, pem);
   } catch (cause) {
     throw new ColonnadeError('misconfigured', `${file} is not a readable file of CA certificates`, { cause });
   }

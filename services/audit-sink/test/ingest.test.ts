@@ -19,7 +19,7 @@ describe('the ingest endpoint', () => {
   let sink: PreparedSink;
   let url: string;
   let ca: Buffer;
-  let keyFile: string;
+  let tlsFiles: string[];
   let certificates: Record<'named' | 'unnamed' | 'foreign', Certificate>;
   before(async () => {
     sink = await prepareSink();
@@ -32,7 +32,7 @@ describe('the ingest endpoint', () => {
       foreign: await stranger.issue('kube-apiserver'),
     };
     ca = await readFile(authority.certFile);
-    keyFile = server.keyFile;
+    tlsFiles = [server.keyFile, authority.certFile];
     const running = await sink.start({
       INGEST_PORT: '0',
       INGEST_TLS_CERT_FILE: server.certFile,
@@ -92,13 +92,19 @@ describe('the ingest endpoint', () => {
     assert.equal(event.apiVersion, 'audit.k8s.io/v1');
   });
 
-  test('keeps its certificate if the files are unusable at a SIGHUP', async () => {
-    const key = await readFile(keyFile);
-    await writeFile(keyFile, 'not a key');
-    process.emit('SIGHUP');
-    await writeFile(keyFile, key);
-    assert.equal((await send(listOf(eventOf('after-hangup')))).status, 200);
-    await inFile('after-hangup');
+  test('keeps its certificate and its CA if the files are unusable at a SIGHUP', async () => {
+    for (const [index, file] of tlsFiles.entries()) {
+      const pem = await readFile(file);
+      await writeFile(file, 'not PEM');
+      process.emit('SIGHUP');
+      await writeFile(file, pem);
+      const sent = await send(listOf(eventOf(`hangup-${index}`)), {
+        token: null,
+        certificate: certificates.named,
+      });
+      assert.equal(sent.status, 200);
+      await inFile(`hangup-${index}`);
+    }
   });
 
   test('takes the cluster from the URL, whatever the event claims', async () => {

@@ -7,6 +7,7 @@ import { unescape as decodePercent } from 'node:querystring';
 import type { TLSSocket } from 'node:tls';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
+import { checkCaFile } from '@colonnade/service-kit/watch-files';
 import type { Telemetry } from '../telemetry.ts';
 import { parseEventList } from './parse-list.ts';
 import { createListSlimmer, type SlimList } from './slim-list.ts';
@@ -117,6 +118,7 @@ export async function startIngest(
     url: `https://${family === 'IPv6' ? `[${address}]` : address}:${port}`,
     reload() {
       try {
+        if (options.clientCaFile !== undefined) checkCaFile(options.clientCaFile);
         server.setSecureContext(readTls(options));
       } catch (error) {
         deps.telemetry.ingestTlsRefused(error);
