@@ -85,8 +85,9 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
 }
 
 function adviseRerun(event: string): string {
-  const command = event.startsWith('policy-generation-') ? 'generation run --all' : `hooks run ${event}`;
-  return `Once it is fixed, a successful "colonnade ${command}" clears this.`;
+  const advise = (command: string) => `Once it is fixed, a successful "colonnade ${command}" clears this.`;
+  if (event.startsWith('policy-generation-')) return advise('generation run --all');
+  return `${advise(`hooks run ${event}`)} Pass the event's variables with --set or --minion.`;
 }
 
 /** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
