@@ -46,14 +46,18 @@ test('a long-lived certificate of the installation is urgent in its last week', 
   assert.deepEqual([judge(15), judge(8), judge(6)], [undefined, 'soon', 'now']);
 });
 
-test('a rotation that has been unfinished for an hour is a warning, unless it was paused', () => {
-  const judge = (reason: string, hours: number) => {
+test('a rotation that has been unfinished for an hour is a warning, unless it is meant to wait', () => {
+  const unmet = (type: string, reason: string, hours: number) => {
     const since = new Date(inDays(-hours / 24)).toISOString();
-    const conditions = [{ type: 'Ready', status: 'False', reason, message: '', since } as const];
-    return judgeRotation({ name: 'common', conditions }).problem?.urgency;
+    return { type, status: 'False', reason, message: '', since } as const;
   };
-  assert.deepEqual(
-    [judge('RollingOut', 2), judge('RollingOut', 0), judge('Paused', 2)],
-    ['soon', undefined, undefined],
-  );
+  const judge = (...conditions: ReturnType<typeof unmet>[]) =>
+    judgeRotation({ name: 'common', conditions }).problem?.urgency;
+  assert.equal(judge(unmet('Ready', 'RollingOut', 2)), 'soon');
+  assert.equal(judge(unmet('Ready', 'RollingOut', 0)), undefined);
+  assert.equal(judge(unmet('Ready', 'Paused', 2)), undefined);
+  assert.equal(judge(unmet('Ready', 'SourceNotYetValid', 2)), undefined);
+  const afterWaiting = (hours: number) =>
+    judge(unmet('Ready', 'RollingOut', 48), unmet('APIServersRotated', 'RollingOut', hours));
+  assert.deepEqual([afterWaiting(0), afterWaiting(2)], [undefined, 'soon']);
 });

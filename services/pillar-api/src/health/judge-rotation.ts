@@ -3,6 +3,8 @@ import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNINGS = new Set(['SourceNotYetValid', 'ChainIncomplete', 'CABundleExpired', 'OtherSecretType']);
+/** The `Ready` reasons under which a rotation is meant to wait. */
+const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 
 /** Reports a `Degraded` or unfinished IngressTLS. The condition's message names the command to run. */
 export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): Finding {
@@ -17,10 +19,14 @@ export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'co
 }
 
 function findUnfinished(name: string, conditions: TlsReport['conditions']): Finding['problem'] {
-  const ready = conditions.find(({ type }) => type === 'Ready');
-  if (ready?.status !== 'False' || ready.reason === 'Paused') return undefined;
-  if (Date.now() - Date.parse(ready.since) < HEALTH_CHECKS.rotation.limits.unfinishedMs) return undefined;
-  const title = `The rotation of ${name} has been unfinished since ${ready.since}: ${ready.reason}`;
+  const unmet = (wanted: string) =>
+    conditions.find(({ type, status }) => type === wanted && status === 'False');
+  const ready = unmet('Ready');
+  if (ready === undefined || PLANNED_WAITS.has(ready.reason)) return undefined;
+  // `Ready` stays false when a planned wait ends, so only the nodes' condition shows when the rollout began.
+  const { since } = unmet('APIServersRotated') ?? ready;
+  if (Date.now() - Date.parse(since) < HEALTH_CHECKS.rotation.limits.unfinishedMs) return undefined;
+  const title = `The rotation of ${name} has been unfinished since ${since}: ${ready.reason}`;
   return { urgency: 'soon', title, detail: 'Run "colonnade tls status" to see what it is waiting for.' };
 }
 
