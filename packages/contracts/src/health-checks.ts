@@ -195,7 +195,7 @@ export const HEALTH_CHECKS = {
     kind: 'service',
     needs: ['vitals'],
     limits: { failures: 3, spanMs: 20_000 },
-    when: "something has failed at least {failures} times over {spanMs} or more: a master's merges, HTTP requests with a 5xx response, a reader, an audit backend, a background job, or reloading a file such as a policy or a certificate. The problem shows the last error. It ends 20 to 50 seconds after the last failure, or when retried work succeeds. Requests that are rightly refused don't count",
+    when: "something has failed at least {failures} times over {spanMs} or more: a master's merges, HTTP requests with a 5xx response, writes to the store, a reader, an audit backend, a background job, or reloading a file such as a policy or a certificate. The problem shows the last error. It ends 20 to 50 seconds after the last failure, or when retried work succeeds. Requests that are rightly refused don't count",
     alert: 'WorkKeepsFailing',
     summary: 'Work keeps failing: @.',
   },
@@ -379,7 +379,7 @@ export const HEALTH_CHECKS = {
     kind: 'certificate',
     needs: ['tls-rotator'],
     limits: { unfinishedMs: 3_600_000 },
-    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status), or has been unfinished for {unfinishedMs} without being paused, which raises `TlsRotationStuck` instead. If the reason is `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
+    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status), or has been unfinished for {unfinishedMs}, which raises `TlsRotationStuck` instead. `health` ignores one that is paused or waiting for its certificate to become valid. If `Degraded` has the reason `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
     alert: 'TlsRotationNeedsYou',
     summary: 'The rotation of @ waits for a person.',
     rule: {
