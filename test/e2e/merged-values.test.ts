@@ -134,6 +134,19 @@ test('mappings are merged across scopes when the merge options say so', async ()
   assert.doesNotMatch(orderedText(secret), /hidden|"key"|\$enc/u);
 });
 
+test('a default strategy merges every other mapping, and explain agrees', async () => {
+  await write.pillar(ROOT, 'agent', { port: 1n });
+  await write.pillar(OWN, 'agent', { tls: true });
+  const { pid } = await write.pillar(OWN, 'colonnade_merge', { '*': 'deep' });
+  assert.equal(await received('agent'), '{"tls":true}');
+  await write.update(pid, { '*': { default: 'deep' } });
+  assert.equal(await received('agent'), '{"port":1,"tls":true}');
+  assert.equal(orderedText((await explained('agent')).value ?? null), '{"port":1,"tls":true}');
+  for (const wrong of [{ '*': { default: 'recurse' } }, { agent: { default: 'deep' } }, { '*': {} }])
+    await assert.rejects(write.update(pid, wrong), /one of whole, deep/u);
+  await colonnade(`pillar delete ${pid} --yes`);
+});
+
 test('invalid merge options are refused on every write path', async () => {
   const wrong = { nginx: 'recurse' };
   const refusal = /one of whole, deep/u;

@@ -19,21 +19,42 @@ export function checkMergeOptions(pillar: { name: string; value: Value; isSecret
   if (pillar.name === MERGE_OPTIONS) readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
 }
 
+/** The key whose entry can set a default strategy, as in `{'*': {default: deep}}`. */
+const DEFAULT_KEY = '*';
+
 /**
- * Combines the values of MERGE_OPTIONS from a minion's scopes. For each name, the last value wins.
+ * Combines the values of MERGE_OPTIONS from a minion's scopes, and returns a function that looks up a name. The last
+ * entry for that name wins, or else the last default.
  * @throws ColonnadeError `value_invalid`
  */
-export function readMergeOptions(values: readonly Value[]): ReadonlyMap<string, MergeStrategy> {
-  return new Map(
-    values.flatMap((value) => {
-      if (isMapping(value) && Object.values(value).every(isStrategy))
-        return Object.entries(value) as [string, MergeStrategy][];
-      const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
-      throw new ColonnadeError('value_invalid', `value: ${why}`, { field: 'value' });
-    }),
-  );
+export function readMergeOptions(values: readonly Value[]): (name: string) => MergeStrategy | undefined {
+  const named = new Map<string, MergeStrategy>();
+  let fallback: MergeStrategy | undefined;
+  for (const value of values) {
+    if (!isMapping(value)) throw invalidOptions();
+    const own = defaultStrategyIn(value);
+    fallback = own ?? fallback;
+    for (const [name, entry] of Object.entries(value)) {
+      if (isStrategy(entry)) named.set(name, entry);
+      else if (name !== DEFAULT_KEY || own === undefined) throw invalidOptions();
+    }
+  }
+  return (name) => named.get(name) ?? fallback;
 }
 
-function isStrategy(value: Value): boolean {
+/** Returns the default that one value of MERGE_OPTIONS sets, which releases up to 0.4.0 cannot read. */
+export function defaultStrategyIn(value: Value): MergeStrategy | undefined {
+  const entry = isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  if (!isMapping(entry) || Object.keys(entry).length !== 1) return undefined;
+  return isStrategy(entry.default) ? entry.default : undefined;
+}
+
+function invalidOptions(): ColonnadeError {
+  const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
+  const advice = `To set a default, write '*': {default: deep}`;
+  return new ColonnadeError('value_invalid', `value: ${why}. ${advice}`, { field: 'value' });
+}
+
+function isStrategy(value: Value | undefined): value is MergeStrategy {
   return MERGE_STRATEGIES.some((strategy) => strategy === value);
 }

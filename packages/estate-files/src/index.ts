@@ -1,4 +1,3 @@
-export { matchesGlob } from './globs.ts';
 export { linesOf } from './lines.ts';
 export { recordsFromMinionFiles } from './minion-files.ts';
 export type { Converted, Note, Problem } from './problem.ts';

@@ -1,7 +1,6 @@
-import { type BulkRecord, ColonnadeError, decodeTree, zBulkRecord } from '@colonnade/contracts';
+import { type BulkRecord, ColonnadeError, decodeTree, matchesGlob, zBulkRecord } from '@colonnade/contracts';
 import { fromPlain, type Value, type ValueObject } from '@colonnade/value';
 import { plainOf, readKey, sealScalars } from '@colonnade/value/outline';
-import { matchesGlob } from './globs.ts';
 import type { Converted, Note, Problem } from './problem.ts';
 import { hasKeys, readSls } from './read-sls.ts';
 

@@ -1,5 +1,5 @@
+import { matchesGlob } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
-import { matchesGlob } from './globs.ts';
 import type { Note, Problem } from './problem.ts';
 import { mergeValues, readSls } from './read-sls.ts';
 

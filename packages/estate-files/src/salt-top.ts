@@ -1,5 +1,5 @@
+import { matchesGlob } from '@colonnade/contracts';
 import { createKeyFinder, isMapping, type Value, type ValueObject } from '@colonnade/value';
-import { matchesGlob } from './globs.ts';
 import type { Problem } from './problem.ts';
 
 /** A top file target and its SLS names, in order. */

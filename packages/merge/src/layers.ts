@@ -13,7 +13,7 @@ export function layeredKeys(merged: Merged): LayeredKey[] {
   const keys: LayeredKey[] = [];
   for (const [name, key] of merged) {
     if (name === MERGE_OPTIONS) continue;
-    const strategy = strategyOf(name, strategies?.get(name));
+    const strategy = strategyOf(name, strategies?.(name));
     keys.push({ name, strategy, layers: strategy === 'whole' ? [key.winner] : allOf(key) });
   }
   return keys;

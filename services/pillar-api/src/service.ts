@@ -174,7 +174,7 @@ export async function createPillarApi(
     references,
     lifecycle,
     createGate: (parts) => createGate({ ...parts, hasOlderApi: createOlderApiCheck(bus) }),
-    checkSyntax: createSyntaxCheck(bus),
+    checkSyntax: createSyntaxCheck(bus, store),
     describeWrite: (change, outcome) =>
       describeWrite(
         { store, references, logFailure: (error) => events.jobFailed('countMinions', error) },

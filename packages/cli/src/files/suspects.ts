@@ -1,5 +1,5 @@
-import { type FileRecord, MERGE_OPTIONS, nameScope } from '@colonnade/contracts';
-import { matchesGlob, SETTINGS_FILE, type Settings } from '@colonnade/estate-files';
+import { type FileRecord, MERGE_OPTIONS, matchesGlob, nameScope } from '@colonnade/contracts';
+import { SETTINGS_FILE, type Settings } from '@colonnade/estate-files';
 import type { Value } from '@colonnade/value';
 import { findField, tagOf, writeReference } from '@colonnade/value/outline';
 import { suspectedScalars } from '../host/likely-secrets.ts';

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Item } from '@colonnade/api-client';
-import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
+import { ColonnadeError, matchesGlob, plural, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
-import { matchesGlob } from '@colonnade/estate-files';
 import { readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';

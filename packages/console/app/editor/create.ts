@@ -21,7 +21,10 @@ export type Merging = { own?: PillarView; options?: Value; appends: boolean };
 /** @throws ApiError */
 export async function readMerging(pillarenv: string, name: string): Promise<Merging> {
   const all = await readSeen(pillarenv, MERGE_OPTIONS);
-  const strategy = all.flatMap(strategiesOf).findLast(([key]) => key === name)?.[1] ?? 'whole';
+  const entries = all.flatMap(strategiesOf);
+  const defaults = entries.flatMap(([, entry]) => (isMapping(entry) ? [entry.default] : []));
+  const named = entries.findLast(([key, entry]) => key === name && !isMapping(entry))?.[1];
+  const strategy = named ?? defaults.at(-1) ?? 'whole';
   if (strategy !== 'whole') return { appends: strategy !== 'deep' };
   const own = all.find((one) => one.pillarenv === pillarenv);
   return { own, options: objectOf([...(own ? strategiesOf(own) : []), [name, 'deep']]), appends: false };

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
+import { conditionsOf } from '../rules.ts';
 import { pageOf, zPageQuery } from './common.ts';
 import { operation } from './operation.ts';
 
@@ -88,7 +89,7 @@ const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryT
 
 const COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
 export type RuleComparison = (typeof COMPARISONS)[number];
-const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', ...COMPARISONS];
+const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...COMPARISONS];
 
 export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
 const zBound = zValue.refine(
@@ -101,7 +102,7 @@ export type RuleCondition =
   | { field: string; op: 'exists' | 'absent' }
   | { field: string; op: 'eq' | 'ne' | RuleComparison; value: RuleValue }
   | { field: string; op: 'in'; values: readonly RuleValue[] }
-  | { field: string; op: 'glob'; pattern: string };
+  | { field: string; op: 'glob' | 'like'; pattern: string };
 /** A membership rule: a condition, a negation, or a list of rules of which all or any must match. */
 export type CollectionRule =
   | RuleCondition
@@ -119,7 +120,7 @@ const zCondition = z.discriminatedUnion(
       op: z.literal('in'),
       values: z.array(zScalar).min(1).max(LIMITS.ruleConditions),
     }),
-    z.strictObject({ field: zField, op: z.literal('glob'), pattern: zText }),
+    z.strictObject({ field: zField, op: z.enum(['glob', 'like']), pattern: zText }),
     z
       .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
       // YAML reads an unquoted 3.10 as 3.1.
@@ -145,15 +146,9 @@ function ruleOfDepth(depth: number): z.ZodType {
 }
 
 export const zCollectionRule = ruleOfDepth(LIMITS.ruleDepth).refine(
-  (rule) => countConditions(rule as CollectionRule) <= LIMITS.ruleConditions,
+  (rule) => conditionsOf(rule as CollectionRule).length <= LIMITS.ruleConditions,
   `a rule can have at most ${LIMITS.ruleConditions} conditions`,
 ) as z.ZodType<CollectionRule>;
-
-function countConditions(rule: CollectionRule): number {
-  if ('all' in rule) return rule.all.reduce((sum, part) => sum + countConditions(part), 0);
-  if ('any' in rule) return rule.any.reduce((sum, part) => sum + countConditions(part), 0);
-  return 'not' in rule ? countConditions(rule.not) : 1;
-}
 
 /** Whether a rule has `not` or a comparison, which releases before 0.4.0 cannot read. */
 export function usesNewerOperators(rule: CollectionRule): boolean {

@@ -8,7 +8,7 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import { parseValue } from '@colonnade/value';
-import { matchesGlob, ruleHolds } from './holds.ts';
+import { ruleHolds } from './holds.ts';
 
 const facts: InventoryFacts = decodeTree(
   zInventoryFacts,
@@ -139,7 +139,7 @@ test('comparisons order numbers and dotted versions', () => {
 
 test('the error for an invalid rule names the field', () => {
   const wrong = '{"field":"roles","op":"gte","value":1}';
-  const ops = 'must be one of exists, absent, eq, ne, in, glob, gt, ge, lt, le';
+  const ops = 'must be one of exists, absent, eq, ne, in, glob, like, gt, ge, lt, le';
   const cases = [
     [wrong, 'op', ops],
     [`{"all":[{"not":${wrong}}]}`, 'all.0.not.op', ops],
@@ -191,7 +191,38 @@ test('every part of a glob must match, and a hostile pattern is still fast', () 
     ['web.[0-9]', 'web.[0-9]', true],
     ['?', '😀', true],
   ];
+  const matchesGlob = (pattern: string, id: string) =>
+    ruleHolds({ field: 'minion_id', op: 'glob', pattern }, { master: 'east', id, facts: undefined });
   for (const [pattern, text, expected] of cases)
     assert.equal(matchesGlob(pattern, text), expected, `${pattern} ${text}`);
   assert.equal(matchesGlob(`${'*a'.repeat(500)}b`, 'a'.repeat(1000)), false);
+});
+
+test("like matches a value as Salt's grain matcher does", () => {
+  const cases: readonly (readonly [grain: string, matching: string[], others: string[]])[] = [
+    ['"Ber"', ['BER', 'b*', '[a-c]e?', '[!x]er'], ['be', '[!B]er']],
+    ['"a*"', ['a[*]'], ['a[?]']],
+    ['12', ['12', '1*'], ['12.0']],
+    ['12.0', ['12.0'], ['12']],
+    ['1e-7', ['1e-07'], ['1e-7']],
+    ['true', ['True'], ['1']],
+    ['null', ['None', '*'], ['null', '']],
+    ['["Web",4,null,{"db":"pg"}]', ['web', '4', 'none', 'DB'], ['pg', 'web*4']],
+    ['{"Row":4}', ['row', '*'], ['4', '*4*']],
+    ['[]', [], ['*']],
+    ['{}', [], ['*']],
+  ];
+  const matches = (properties: string, pattern: string) =>
+    ruleHolds(read(JSON.stringify({ field: 'properties.a', op: 'like', pattern })), {
+      master: 'east',
+      id: 'web-1',
+      facts: decodeTree(zInventoryFacts, parseValue(`{"properties":${properties}}`)),
+    });
+  for (const [grain, matching, others] of cases)
+    assert.deepEqual(
+      [...matching, ...others].filter((pattern) => matches(`{"a":${grain}}`, pattern)),
+      matching,
+      grain,
+    );
+  assert.equal(matches('{}', '*'), false);
 });

@@ -2,11 +2,13 @@ import {
   type CollectionRule,
   type InventoryFacts,
   LIMITS,
+  matchesGlob,
   type RuleCondition,
   type RuleValue,
 } from '@colonnade/contracts';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { compare } from './compare.ts';
+import { isLike } from './like.ts';
 
 /** A minion as seen by rules. `facts` is undefined if it has no inventory. */
 export type Candidate = { master: string; id: string; facts: InventoryFacts | undefined };
@@ -34,9 +36,9 @@ function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefine
     return truth === undefined ? undefined : !truth;
   }
   const { master, id, facts } = candidate;
-  if (rule.field === 'minion_id') return conditionHolds(rule, [id]);
-  if (rule.field === 'master') return conditionHolds(rule, [master]);
-  return facts && conditionHolds(rule, itemsOf(factOf(rule.field, facts)));
+  if (rule.field === 'minion_id') return conditionHolds(rule, id);
+  if (rule.field === 'master') return conditionHolds(rule, master);
+  return facts && conditionHolds(rule, factOf(rule.field, facts));
 }
 
 /**
@@ -56,7 +58,9 @@ function combine(
   return whole;
 }
 
-function conditionHolds(condition: RuleCondition, items: readonly Value[]): boolean {
+function conditionHolds(condition: RuleCondition, fact: Value | undefined): boolean {
+  if (condition.op === 'like') return fact !== undefined && isLike(fact, condition.pattern);
+  const items = itemsOf(fact);
   if (condition.op === 'absent') return items.length === 0;
   if (items.length === 0) return false;
   switch (condition.op) {
@@ -68,8 +72,11 @@ function conditionHolds(condition: RuleCondition, items: readonly Value[]): bool
       return !items.some((item) => isSame(item, condition.value));
     case 'in':
       return items.some((item) => condition.values.some((value) => isSame(item, value)));
-    case 'glob':
-      return items.some((item) => typeof item === 'string' && matchesGlob(condition.pattern, item));
+    case 'glob': {
+      // This operator has no sets, so a bracket is literal.
+      const glob = condition.pattern.replaceAll('[', '[[]');
+      return items.some((item) => typeof item === 'string' && matchesGlob(glob, item));
+    }
     case 'gt':
       return items.some((item) => compare(item, condition.value) > 0);
     case 'ge':
@@ -102,30 +109,4 @@ function propertyOf(properties: Value | undefined, path: readonly string[]): Val
     if (typeof at !== 'object' || at === null || Array.isArray(at)) return undefined;
     return Object.hasOwn(at, key) ? at[key] : undefined;
   }, properties);
-}
-
-/**
- * `*` matches any sequence of characters, `?` matches one, and everything else is literal. It backtracks only to the
- * last `*`, so the time is at most the product of the two lengths for any pattern.
- */
-export function matchesGlob(pattern: string, text: string): boolean {
-  const [wanted, given] = [[...pattern], [...text]];
-  let [at, from] = [0, 0];
-  let star = -1;
-  let resume = 0;
-  while (from < given.length) {
-    if (wanted[at] === '*') {
-      star = at;
-      resume = from;
-      at += 1;
-    } else if (at < wanted.length && (wanted[at] === '?' || wanted[at] === given[from])) {
-      at += 1;
-      from += 1;
-    } else if (star >= 0) {
-      at = star + 1;
-      resume += 1;
-      from = resume;
-    } else return false;
-  }
-  return wanted.slice(at).every((one) => one === '*');
 }

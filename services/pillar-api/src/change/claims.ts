@@ -3,7 +3,7 @@ import { minionEnv } from '@colonnade/contracts';
 import { type Basis, CLAIM_ALL, type Clock, LINK, type Mutation } from '@colonnade/estate-store';
 import type { Dependencies } from '../effects/dependencies.ts';
 import { GRAINS, targetsOf } from '../effects/graph.ts';
-import { namesOf, reachesMinions } from '../effects/mutated.ts';
+import { EVERY_NAME, namesOf, reachesMinions } from '../effects/mutated.ts';
 import type { PillarChange } from '../estate/change.ts';
 import type { Verdicts } from './doors.ts';
 
@@ -64,7 +64,7 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
   if (dependencies !== undefined && movers.length > 0) read.push(MEMBERS, SCHEMA_VALUE);
   const dependsOn = [...affected.map(ofLink), ...dependOn(read, owners)];
   if (movers.length > 0) dependsOn.push(SCHEMA_LINK);
-  if (isBulk) return { clock, dependsOn, claims: [CLAIM_ALL] };
+  if (isBulk || namesOf(written).includes(EVERY_NAME)) return { clock, dependsOn, claims: [CLAIM_ALL] };
 
   const claims = [
     ...written.flatMap((pillar, i) => namesOf([pillar]).flatMap((name) => claim(ofValue(name), writers[i]))),
@@ -72,7 +72,7 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
     ...(hasSchemas ? writers.flatMap((owner) => claim(SCHEMA_VALUE, owner)) : []),
   ];
   if (setsSchema || pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0))
-    claims.push(...checked.map(ofLink), ...(hasSchemas ? [SCHEMA_LINK] : []));
+    claims.push(...[...checked, EVERY_NAME].map(ofLink), ...(hasSchemas ? [SCHEMA_LINK] : []));
   return { clock, dependsOn, claims };
 }
 

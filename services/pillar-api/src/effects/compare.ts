@@ -11,7 +11,7 @@ import type { ValueObject } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
 import { follow, GRAINS, type Graph } from './graph.ts';
 import { type Convert, createMerger, type Merging, type Scope } from './merging.ts';
-import { namesOf } from './mutated.ts';
+import { EVERY_NAME, namesOf } from './mutated.ts';
 import { diffName, type Row } from './rows.ts';
 
 // Compares the pillars that minions receive before and after a change, without reading the store.
@@ -166,6 +166,7 @@ export function createComparer({
     group.outcomes ??= group.isTouched ? compareNames(group, namesIn(group)) : new Map();
     if (own === undefined && grains === undefined) return [...group.outcomes.values()];
     const ownNames = namesOf(own?.flatMap((side) => [...side.values()]) ?? []);
+    if (ownNames.includes(EVERY_NAME)) for (const name of namesIn(group)) ownNames.push(name);
     const again = follow(graphs, 'referrers', grains === undefined ? ownNames : [...ownNames, ...ofGrains]);
     const alone = {
       ...group,

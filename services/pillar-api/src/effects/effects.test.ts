@@ -364,7 +364,10 @@ test('the effects match the difference between full merges before and after the 
     name.map((one) => ref(`${one}:k`)),
   );
   const value = fc.dictionary(fc.constantFrom('k', 'l'), leaf, { noNullPrototype: true });
-  const options = fc.dictionary(name, fc.constantFrom('deep', 'whole'), { noNullPrototype: true });
+  const strategy = fc.constantFrom('deep', 'whole');
+  const options = fc
+    .tuple(fc.dictionary(name, strategy, { noNullPrototype: true }), fc.option(strategy, { freq: 2 }))
+    .map(([named, fallback]) => (fallback === null ? named : { ...named, '*': { default: fallback } }));
   const step = fc.oneof(
     {
       weight: 4,
@@ -421,6 +424,36 @@ test('the effects match the difference between full merges before and after the 
       );
     }
   }
+});
+
+const DEEP = { '*': { default: 'deep' } };
+
+test('a default strategy affects every name that has no entry of its own, in any scope', async () => {
+  await using estate = await openEstate(
+    ...['app', 'ntp'].flatMap((name) => [create('base', name, { port: 1 }), create('a', name, { user: 2 })]),
+    create('base', 'colonnade_merge', { ntp: 'whole' }),
+    create('idle', 'colonnade_merge', DEEP),
+  );
+  const changed = async (mutation: Mutation) =>
+    (await estate.effects(mutation)).changes.map(({ path, minions }) => `${path} ${minions}`);
+  for (const scope of ['web', 'a']) {
+    assert.deepEqual(await changed(create(scope, 'colonnade_merge', DEEP)), ['app:port m/a']);
+    assert.deepEqual(await changed(create(scope, 'colonnade_merge', { '*': 'deep' })), []);
+  }
+  assert.ok((await changed(join('a', ['web', 'idle']))).includes('app:port m/a'));
+});
+
+test('removing a default strategy is checked against references and schemas', async () => {
+  await using estate = await openEstate(
+    REVIEWS,
+    create('base', 'colonnade_merge', DEEP),
+    create('base', 'app', { port: 1 }),
+    create('web', 'app', { user: 2 }),
+    demand('base', 'app', { required: ['port'] }),
+  );
+  await assert.rejects(estate.check(remove('base/colonnade_merge')), /app/u);
+  await estate.write(create('base', 'url', ref('app:port')));
+  await assert.rejects(estate.check(remove('base/colonnade_merge')), /would break references/u);
 });
 
 const PORT = { properties: { port: { type: 'integer' } } };

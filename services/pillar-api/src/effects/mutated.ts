@@ -1,4 +1,4 @@
-import { hasOutline, hasWrittenOutline, MERGE_OPTIONS } from '@colonnade/contracts';
+import { defaultStrategyIn, hasOutline, hasWrittenOutline, MERGE_OPTIONS } from '@colonnade/contracts';
 import {
   type CollectionRecord,
   joinMemberships,
@@ -107,11 +107,19 @@ export function reachesMinions({ tgtType, value }: PillarDraft): boolean {
   return tgtType !== 'task' && tgtType !== 'task_tpl' && (!hasOutline(value) || hasWrittenOutline(value));
 }
 
-/** Returns the names whose merged values depend directly on these pillars. Merge options affect the names they list. */
+/** Stands for all names. No pillar has a tab in its name. */
+export const EVERY_NAME = '\tevery';
+
+/**
+ * Returns the names whose merged values depend directly on these pillars. Merge options affect the names they list, and
+ * `EVERY_NAME` if they set a default.
+ */
 export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
-  return [...pillars].flatMap(({ name, value }) =>
-    name === MERGE_OPTIONS ? Object.keys(isMapping(value) ? value : {}) : name,
-  );
+  return [...pillars].flatMap(({ name, value }) => {
+    if (name !== MERGE_OPTIONS) return name;
+    const listed = Object.keys(isMapping(value) ? value : {});
+    return defaultStrategyIn(value) === undefined ? listed : [...listed, EVERY_NAME];
+  });
 }
 
 export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Fleet {

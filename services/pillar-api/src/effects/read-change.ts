@@ -7,6 +7,7 @@ import type { Both } from './compare.ts';
 import { GRAINS } from './graph.ts';
 import type { Scope } from './merging.ts';
 import {
+  EVERY_NAME,
   type Fleet,
   type Minion,
   minionKeyOf,
@@ -92,8 +93,13 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
     return [...ids].flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner));
   });
   const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
-  for await (const pillarenv of inPieces(new Set([...branches, ...envs])))
-    for (const name of namesOf(await view.pickPillars({ pillarenv }))) names.add(name);
+  const addNamesIn = async (scopes: ReadonlySet<string>) => {
+    for await (const pillarenv of inPieces(scopes))
+      for (const name of namesOf(await view.pickPillars({ pillarenv }))) names.add(name);
+  };
+  await addNamesIn(new Set([...branches, ...envs]));
+  // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
+  if (names.has(EVERY_NAME)) await addNamesIn(sharedScopesOf(fleets));
   const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? one.record : []));
   const grains = new Map(sent.map((one) => [keyOf(one), grainsOf(one)]));
   if (grains.size > 0) names.add(GRAINS);

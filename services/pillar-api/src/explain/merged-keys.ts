@@ -18,7 +18,7 @@ type Store = Pick<EstateStore, 'getPillar' | 'getVersion'>;
 type Part = { origin: string; isSecret: boolean; value: Value | undefined };
 
 /**
- * Fills in the keys listed in the minion's merge options. The merger has picked their records, but it doesn't know past
+ * Fills in the keys that the minion's merge options cover. The merger has picked their records, but it doesn't know past
  * or unsaved values.
  * @throws ColonnadeError `unavailable` if a record has changed since | `conflict` | `too_large`
  */
@@ -36,7 +36,7 @@ export async function explainMergedKeys(
   const keys: Key[] = [];
   let room: number = LIMITS.natsPayloadBytes;
   for (const key of answer.keys) {
-    const merge = key === options ? 'deep' : strategyOf(key.name, strategies.get(key.name));
+    const merge = key === options ? 'deep' : strategyOf(key.name, strategies(key.name));
     const isMerged = merge !== 'whole' && key.overrode.length > 0;
     const shown = isMerged ? mergedKey(key, await partsOf(key), merge, omitValues) : key;
     room -= canonicalBytes(shown.value).length;

@@ -51,7 +51,7 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
       createPillar(WEB, name),
     ]),
     createPillar(rootTarget, MERGE_OPTIONS, { nginx: 'deep', 'directive/ntp': 'deep' }),
-    createPillar(minionTarget('web-2', 'm1'), MERGE_OPTIONS, { nginx: 'whole' }),
+    createPillar(minionTarget('web-2', 'm1'), MERGE_OPTIONS, { nginx: 'whole', '*': { default: 'deep' } }),
   ];
   await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
 
@@ -61,7 +61,7 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
     const { overrides } = await measureImpact(store, pillar);
     return overrides.map(({ minion_id }) => minion_id);
   };
-  assert.deepEqual(await overriddenFor('motd'), ['web-1', 'web-2']);
+  assert.deepEqual(await overriddenFor('motd'), ['web-1']);
   assert.deepEqual(await overriddenFor('nginx'), ['web-2']);
   assert.deepEqual(await overriddenFor('directive/ntp'), ['web-1', 'web-2']);
 });

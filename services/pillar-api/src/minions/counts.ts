@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { LIMITS, MERGE_OPTIONS, MERGE_STRATEGIES, minionEnv } from '@colonnade/contracts';
+import { LIMITS, MERGE_OPTIONS, minionEnv, readMergeOptions } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
@@ -8,7 +8,7 @@ import {
   resolveScopes,
   strategyOf,
 } from '@colonnade/merge';
-import type { ValueObject } from '@colonnade/value';
+import { entriesOf, isMapping, objectOf } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import type { Filled } from '../http/pages.ts';
@@ -54,8 +54,9 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
   const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const scopesOf = createScopeFinder(asked, createCollectionTree(await store.listCollections()));
   const rivals = await readByScope(store, pillar.name, () => true);
-  const strategies = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
-    MERGE_STRATEGIES.find((one) => one === (value as ValueObject | null)?.[pillar.name]),
+  // Keep only the entries that matter, because every minion may have options of its own.
+  const options = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
+    objectOf(isMapping(value) ? entriesOf(value).filter(([key]) => key === pillar.name || key === '*') : []),
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
@@ -65,7 +66,7 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
     const own = scopes.indexOf(pillar.pillarenv);
     const pillarenv = scopes.slice(own + 1).findLast((scope) => rivals.has(scope));
     if (own === -1 || pillarenv === undefined) return;
-    const chosen = scopes.map((scope) => strategies.get(scope)).findLast((one) => one !== undefined);
+    const chosen = readMergeOptions(scopes.flatMap((scope) => options.get(scope) ?? []))(pillar.name);
     if (strategyOf(pillar.name, chosen) !== 'whole') return;
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)

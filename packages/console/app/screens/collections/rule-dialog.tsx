@@ -62,7 +62,8 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
         </p>
         <RuleGroup draft={draft} onChange={setDraft} />
         <small class="faint">
-          In a pattern, * matches any number of characters and ? matches one.{' '}
+          In a pattern, * matches any number of characters and ? matches one. “Is like” ignores case, as Salt
+          does.{' '}
           {usesInventory(draft) &&
             'Anyone who can send inventories controls which minions join and get the secrets.'}
         </small>

@@ -11,6 +11,7 @@ import {
   OPS,
   type Op,
   type RuleDraft,
+  takesPattern,
   takesValue,
 } from './rules.ts';
 
@@ -130,7 +131,7 @@ function Condition({
       ) : (
         takesValue(op) && (
           <input
-            aria-label={op === 'glob' ? 'Pattern' : 'Value'}
+            aria-label={takesPattern(op) ? 'Pattern' : 'Value'}
             placeholder={FIELDS[field]}
             {...typing('text')}
           />

@@ -26,6 +26,7 @@ export const FIELDS: Record<Field, string> = {
 
 export const OPS: Record<Op, string> = {
   glob: 'matches',
+  like: 'is like',
   eq: 'is',
   ne: 'is not',
   in: 'is one of',
@@ -97,6 +98,10 @@ function isComparison(op: Op): boolean {
   return op === 'gt' || op === 'ge' || op === 'lt' || op === 'le';
 }
 
+export function takesPattern(op: Op): op is 'glob' | 'like' {
+  return op === 'glob' || op === 'like';
+}
+
 export function takesValue(op: Op): boolean {
   return op !== 'exists' && op !== 'absent';
 }
@@ -115,7 +120,8 @@ function findFault({ field, path, op, text, stored }: ConditionDraft): string | 
   if (field === 'properties' && !/^[^.]{1,128}(?:\.[^.]{1,128}){0,7}$/u.test(path.trim()))
     return 'Name the property, such as rack.row. Its path can have at most eight parts.';
   const count = linesOf(text).length;
-  if (takesValue(op) && count === 0) return `Enter ${op === 'glob' ? 'a pattern' : 'a value'} for ${field}.`;
+  if (takesValue(op) && count === 0)
+    return `Enter ${takesPattern(op) ? 'a pattern' : 'a value'} for ${field}.`;
   if (isComparison(op) && !/^(?:-\d+|\d+(?:\.\d+)*)$/u.test(text.trim()))
     return `Enter an integer or a version for ${field}, such as 13 or 22.04.`;
   if (op === 'in' && count > MAX_CONDITIONS) return `A condition can have at most ${MAX_CONDITIONS} values.`;
@@ -135,7 +141,7 @@ function conditionOf(draft: ConditionDraft): RuleCondition {
   const { op, text } = draft;
   const field = draft.field === 'properties' ? `properties.${draft.path.trim()}` : draft.field;
   const read = (line: string) => (isTyped(draft) ? readValue(line) : line);
-  if (op === 'glob') return { field, op, pattern: text.trim() };
+  if (takesPattern(op)) return { field, op, pattern: text.trim() };
   if (op === 'in') return { field, op, values: linesOf(text).map(read) };
   if (op === 'exists' || op === 'absent') return { field, op };
   if (!isComparison(op)) return { field, op, value: read(text.trim()) };
@@ -144,7 +150,7 @@ function conditionOf(draft: ConditionDraft): RuleCondition {
 
 /** Only a property can be a number or a boolean. An OS version such as `13` is a string. */
 function isTyped({ field, op }: Pick<ConditionDraft, 'field' | 'op'>): boolean {
-  return field === 'properties' && op !== 'glob' && !isComparison(op);
+  return field === 'properties' && !takesPattern(op) && !isComparison(op);
 }
 
 function linesOf(text: string): string[] {

@@ -12,7 +12,7 @@ import { describeBroken, describeMisfits, type OwnNames } from '../../effects/de
 import { findEffects, type WatchedChange } from '../../effects/effects.ts';
 import { follow, targetsOf } from '../../effects/graph.ts';
 import type { SchemaRunner } from '../../effects/misfits.ts';
-import { namesOf, newValueOf, pidOf, reachesMinions } from '../../effects/mutated.ts';
+import { EVERY_NAME, namesOf, newValueOf, pidOf, reachesMinions } from '../../effects/mutated.ts';
 import { inPieces } from '../../effects/pieces.ts';
 import { readPillarChanges } from '../../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
@@ -119,7 +119,9 @@ async function touchesReferences({ store, references }: EffectParts, mutations: 
   const { targets, referrers } = await references();
   if (targets.size === 0) return false;
   const { removed, added } = await readPillarChanges(store, mutations);
-  return namesOf([...removed, ...added]).some((name) => targets.has(name) || referrers.has(name));
+  return namesOf([...removed, ...added]).some(
+    (name) => name === EVERY_NAME || targets.has(name) || referrers.has(name),
+  );
 }
 
 async function touchesSchemas({ store, references }: EffectParts, mutations: readonly Mutation[]) {
@@ -129,8 +131,10 @@ async function touchesSchemas({ store, references }: EffectParts, mutations: rea
   if (!(await store.hasSchemas())) return false;
   for (const mutation of ofScopes) if (await changesScopes(store, mutation)) return true;
   const { removed, added } = await readPillarChanges(store, mutations);
+  const written = namesOf([...removed, ...added]);
+  if (written.includes(EVERY_NAME)) return true;
   const graphs = (await hasOutlines(store)) ? [await references()] : [];
-  for await (const names of inPieces(follow(graphs, 'referrers', namesOf([...removed, ...added]))))
+  for await (const names of inPieces(follow(graphs, 'referrers', written)))
     if (await store.hasSchemas(names)) return true;
   return false;
 }

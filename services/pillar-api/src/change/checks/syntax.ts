@@ -1,34 +1,62 @@
-// Releases before 0.4.0 fail on the newer markers and rule operators, so reject them while an older service is running.
+// Earlier releases fail on newer markers, rule operators and merge options, so reject them while one is running.
 import type { Bus } from '@colonnade/bus';
-import { readOutline, usesNewerOperators } from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
-import { newValueOf } from '../../effects/mutated.ts';
+import {
+  conditionsOf,
+  defaultStrategyIn,
+  MERGE_OPTIONS,
+  readOutline,
+  usesNewerOperators,
+} from '@colonnade/contracts';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import { newValueOf, pidOf, pillarAfter } from '../../effects/mutated.ts';
 import { requireUpgraded } from '../../estate/upgraded.ts';
 import { readRule } from '../../minions/membership/rule.ts';
 
 /** @throws ColonnadeError `conflict` | `bus_unavailable` */
 export type SyntaxCheck = (mutations: readonly Mutation[]) => Promise<void>;
 
+type Ability = Parameters<typeof requireUpgraded>[1];
+type Store = Pick<EstateStore, 'getPillar'>;
+
 /** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
 const TRUSTED_MS = 10_000;
 
-export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): SyntaxCheck {
-  let trustedUntilMs = 0;
-  return async (mutations) => {
-    if (performance.now() < trustedUntilMs) return;
-    const syntax = mutations.map(newerSyntaxIn).find(Boolean);
+export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>, store: Store): SyntaxCheck {
+  const trustedUntilMs = new Map<Ability, number>();
+  const isTrusted = (ability: Ability) => performance.now() < (trustedUntilMs.get(ability) ?? 0);
+  async function demand(ability: Ability, syntax: string | undefined): Promise<void> {
     if (syntax === undefined) return;
-    await requireUpgraded(bus, 'markers', `cannot read ${syntax}`);
-    trustedUntilMs = performance.now() + TRUSTED_MS;
+    await requireUpgraded(bus, ability, `cannot read ${syntax}`);
+    trustedUntilMs.set(ability, performance.now() + TRUSTED_MS);
+  }
+  return async (mutations) => {
+    if (!isTrusted('matching')) await demand('matching', await findMatchingSyntax(store, mutations));
+    // A service that has the later ability has the earlier one too.
+    if (!isTrusted('matching') && !isTrusted('markers'))
+      await demand('markers', mutations.map(markerSyntaxIn).find(Boolean));
   };
 }
 
-function newerSyntaxIn(mutation: Mutation): string | undefined {
-  if (mutation.kind === 'collection.put' || mutation.kind === 'collection.rule') {
-    const isNewer = typeof mutation.rule === 'string' && usesNewerOperators(readRule(mutation.rule));
-    return isNewer ? 'a rule with not, gt, ge, lt or le' : undefined;
+async function findMatchingSyntax(store: Store, mutations: readonly Mutation[]): Promise<string | undefined> {
+  for (const mutation of mutations) {
+    const rule = ruleIn(mutation);
+    if (rule && conditionsOf(rule).some(({ op }) => op === 'like')) return 'a rule with like';
+    if (defaultStrategyIn(newValueOf(mutation)) === undefined) continue;
+    const before = await store.getPillar(pidOf(mutation) ?? '');
+    if (pillarAfter(mutation, before)?.name === MERGE_OPTIONS) return 'a default merge strategy';
   }
+  return undefined;
+}
+
+function markerSyntaxIn(mutation: Mutation): string | undefined {
+  const rule = ruleIn(mutation);
+  if (rule && usesNewerOperators(rule)) return 'a rule with not, gt, ge, lt or le';
   const outline = readOutline(newValueOf(mutation));
   if (outline?.grains.length) return 'references to grains';
   return outline?.hasRemovals ? 'the marker !remove' : undefined;
+}
+
+function ruleIn(mutation: Mutation) {
+  const isOfCollection = mutation.kind === 'collection.put' || mutation.kind === 'collection.rule';
+  return isOfCollection && typeof mutation.rule === 'string' ? readRule(mutation.rule) : undefined;
 }

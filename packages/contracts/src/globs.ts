@@ -1,26 +1,35 @@
-/** Whether a string matches a shell glob, with the syntax of Salt's `fnmatch`: `*`, `?`, `[seq]`, `[!seq]`. */
+/**
+ * Whether a string matches a shell glob, with the syntax of Salt's `fnmatch`: `*`, `?`, `[seq]`, `[!seq]`. It backtracks
+ * only to the last `*`, so the time is at most the product of the two lengths for any pattern.
+ */
 export function matchesGlob(glob: string, text: string): boolean {
-  const known = new Map<string, boolean>();
-  const parts = partsOf(glob);
-  const characters = [...text];
-  const fits = (part: number, at: number): boolean => {
-    const key = `${part}/${at}`;
-    const seen = known.get(key);
-    if (seen !== undefined) return seen;
-    const result = fitsFrom(part, at);
-    known.set(key, result);
-    return result;
-  };
-  const fitsFrom = (part: number, at: number): boolean => {
-    const wanted = parts[part];
-    if (wanted === undefined) return at === characters.length;
-    if (wanted === '*') return fits(part + 1, at) || (at < characters.length && fits(part, at + 1));
-    return at < characters.length && wanted(characters[at] as string) && fits(part + 1, at + 1);
-  };
-  return fits(0, 0);
+  const [wanted, given] = [glob.includes('[') ? partsOf(glob) : [...glob], [...text]];
+  let [at, from] = [0, 0];
+  let star = -1;
+  let resume = 0;
+  while (from < given.length) {
+    if (wanted[at] === '*') {
+      star = at;
+      resume = from;
+      at += 1;
+    } else if (fits(wanted[at], given[from] as string)) {
+      at += 1;
+      from += 1;
+    } else if (star >= 0) {
+      at = star + 1;
+      resume += 1;
+      from = resume;
+    } else return false;
+  }
+  return wanted.slice(at).every((one) => one === '*');
 }
 
-type Part = '*' | ((character: string) => boolean);
+/** One character of a glob, or a set. */
+type Part = string | ((character: string) => boolean);
+
+function fits(part: Part | undefined, character: string): boolean {
+  return typeof part === 'function' ? part(character) : part === '?' || part === character;
+}
 
 function partsOf(glob: string): Part[] {
   const characters = [...glob];
@@ -28,13 +37,8 @@ function partsOf(glob: string): Part[] {
   for (let at = 0; at < characters.length; at++) {
     const character = characters[at] as string;
     const end = character === '[' ? endOfSet(characters, at) : -1;
-    if (character === '*') {
-      if (parts.at(-1) !== '*') parts.push('*');
-    } else if (character === '?') parts.push(() => true);
-    else if (end > 0) {
-      parts.push(setOf(characters.slice(at + 1, end)));
-      at = end;
-    } else parts.push((one) => one === character);
+    parts.push(end > 0 ? setOf(characters.slice(at + 1, end)) : character);
+    at = Math.max(at, end);
   }
   return parts;
 }

@@ -1,0 +1,25 @@
+import { matchesGlob } from '@colonnade/contracts';
+import { canonicalText, isMapping, type Value } from '@colonnade/value';
+
+/**
+ * Matches a fact as Salt matches a grain: in lowercase, by its text, by any item of a list, or by any key of a mapping.
+ */
+export function isLike(fact: Value, pattern: string): boolean {
+  const glob = pattern.toLowerCase();
+  const texts = Array.isArray(fact)
+    ? fact.flatMap((item) => [textOf(item), ...keysIn(item)])
+    : isMapping(fact)
+      ? keysIn(fact)
+      : [textOf(fact)];
+  return texts.some((text) => matchesGlob(glob, text.toLowerCase()));
+}
+
+function keysIn(value: Value): string[] {
+  return isMapping(value) ? Object.keys(value) : [];
+}
+
+/** Python's text for a scalar. A list or mapping inside a list is written as JSON, which differs in punctuation. */
+function textOf(value: Value): string {
+  if (value === null) return 'None';
+  return typeof value === 'string' ? value : canonicalText(value);
+}

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import { type CollectionRule, MERGE_OPTIONS, rootTarget } from '@colonnade/contracts';
+import type { Mutation } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { ruleText } from '../../minions/membership/rule.ts';
+import { createSyntaxCheck } from './syntax.ts';
+
+const setRule = (rule: CollectionRule): Mutation => ({
+  kind: 'collection.rule',
+  id: 'web',
+  expect: undefined,
+  rule: ruleText(rule),
+});
+const create = (name: string, value: Value): Mutation => ({
+  kind: 'pillar.create',
+  record: { pid: 'p', ...rootTarget, name, value, isSecret: false },
+});
+
+test('like and a default strategy wait for the last merger of 0.4.0, and its own syntax does not', async () => {
+  const abilities = ['review', 'markers'];
+  const listServices = async () => [{ name: 'pillar-merger', abilities }];
+  const check = createSyntaxCheck({ listServices } as unknown as Bus, { getPillar: async () => undefined });
+  const negation = setRule({ not: { field: 'minion_id', op: 'exists' } });
+  const like = setRule({ not: { any: [{ field: 'os.name', op: 'like', pattern: 'debian' }] } });
+  const value = { '*': { default: 'deep' } };
+  await check([negation, create(MERGE_OPTIONS, { '*': 'deep' }), create('other', value)]);
+  await assert.rejects(check([negation, like]), /cannot read a rule with like/u);
+  await assert.rejects(check([create(MERGE_OPTIONS, value)]), /cannot read a default merge strategy/u);
+  abilities.push('matching');
+  await check([like, create(MERGE_OPTIONS, value)]);
+});
