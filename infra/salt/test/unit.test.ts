@@ -27,6 +27,7 @@ const runs = [
         'test_export',
         'test_inventory',
         'test_output',
+        'test_plain',
         'test_single_file',
         'test_task_tokens',
         'test_transport',

@@ -18,7 +18,7 @@ import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { download } from './download.ts';
 import { readCommit, readWorkingTree, writeTexts } from './folder.ts';
 import { findChanged } from './git.ts';
-import { describeStored, findSuspects, heldIn } from './suspects.ts';
+import { describeStored, findSuspects, heldIn, withExported } from './suspects.ts';
 
 const FILES_NAMED = 20;
 const PARTIAL_TEXT = `These files hold only part of the estate, so \`colonnade render\` refuses them.
@@ -113,9 +113,10 @@ async function refuseSuspects(
   files: EstateFolder,
 ) {
   const { out, json } = session;
+  const settings = withExported(files.settings, records);
   const isInFiles = heldIn(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
-    records.flatMap((record) => findSuspects(record, files.settings)),
+    records.flatMap((record) => findSuspects(record, settings)),
     (one) => (one.named === undefined || isInFiles(one) ? 'allowed' : 'refused'),
   );
   for (const warning of new Set(allowed.map(describeStored))) out.note(`warning: ${warning}`);

@@ -32,6 +32,7 @@ import {
   heldIn,
   replacesSecret,
   type Suspect,
+  withExported,
 } from './suspects.ts';
 import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
 
@@ -70,7 +71,8 @@ export function checkFiles(folder: string, { texts, problems }: FolderTexts, whe
     throw refusal(
       `${where} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
     );
-  return { ...files, folder, problems: all };
+  const records = files.records.map(({ record }) => record);
+  return { ...files, settings: withExported(files.settings, records), folder, problems: all };
 }
 
 function findEstateInside(folder: string): string | undefined {

@@ -9,7 +9,7 @@ import { looksSecret } from '../host/secret-guess.ts';
 import { concealSuspects } from './conceal.ts';
 import { planMarkdown } from './plan-markdown.ts';
 import { viewPlan } from './plan-view.ts';
-import { findSuspects, heldIn, replacesSecret } from './suspects.ts';
+import { findSuspects, heldIn, replacesSecret, withExported } from './suspects.ts';
 import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
@@ -53,6 +53,18 @@ test('finds secrets by their keys and by their text, unless they are listed', ()
     suspectsIn('site', site, ['site:users:*:password', 'site:passwords', 'site:tls', '*url']),
     [],
   );
+});
+
+test('the values that an export was told to leave plain are not asked about again', () => {
+  const db = pillar('db', { password: 'a', token: 'b', users: [{ password: 'c', token: 'd' }] });
+  const remembered = pillar('colonnade_plain', ['db:password', 'db:users:password', 'db:users:0:token']);
+  const left = (id: string) =>
+    findSuspects(
+      db,
+      withExported({}, [{ ...remembered, scope: { kind: 'collection', id } } as FileRecord]),
+    ).map(({ path }) => path);
+  assert.deepEqual(left('m1.00-plain'), ['db:token']);
+  assert.equal(left('web').length, 4);
 });
 
 test('a value counts as stored only with the same path and text', () => {

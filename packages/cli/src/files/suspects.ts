@@ -24,10 +24,27 @@ export function findSuspects(record: FileRecord, settings: Settings | undefined)
   return suspectedScalars([record.name], record.form).flatMap(({ steps, text }) => {
     const keys = [record.name, ...steps];
     const paths = keys.map((_, length) => writeReference(record.name, steps.slice(0, length)));
-    if (paths.some((path) => isListed(path, settings))) return [];
+    const fields = steps.filter((step) => step !== '*');
+    const withoutItems = fields.map((_, at) => writeReference(record.name, fields.slice(0, at + 1)));
+    if ([...paths, ...withoutItems].some((path) => isListed(path, settings))) return [];
     const named = paths[keys.findIndex((key) => NAMES_SECRET.test(String(key)))];
     return { path: writeReference(record.name, steps), text, field: steps.map(String), named };
   });
+}
+
+/** Adds the paths that `plain=` of `colonnade.export` has stored, so that nobody has to list them again. */
+export function withExported(
+  settings: Settings | undefined,
+  records: readonly FileRecord[],
+): Settings | undefined {
+  const globs = records.flatMap((one) => {
+    if (one.kind !== 'pillar' || one.name !== 'colonnade_plain' || !Array.isArray(one.form)) return [];
+    return one.scope.kind === 'collection' && one.scope.id.endsWith('.00-plain') ? one.form.map(String) : [];
+  });
+  if (globs.length === 0) return settings;
+  // The export can name a position in a list, but a suspect's path has none.
+  const anyItem = globs.map((glob) => glob.replaceAll(/:\d+(?=:|$)/gu, ''));
+  return { ...settings, not_secret: [...new Set([...(settings?.not_secret ?? []), ...globs, ...anyItem])] };
 }
 
 export function isListed(path: string, settings: Settings | undefined): boolean {

@@ -15,6 +15,9 @@ const SWITCH = /^(|none|true|false|yes|no|on|off)$/iu;
 const SMALL_NUMBER = /^-?\d{1,3}$/u;
 const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
+/** The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. */
+const POINTER =
+  /^((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+)+([#:?]\w+)?|((ref\+)?vault:|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
   /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
@@ -40,9 +43,11 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   if (holdsNoSecret(text)) return false;
   const words = keys.map(snakeCase);
   const last = words.at(-1) ?? '';
-  if (PUBLIC_TEXT.test(text) || NEVER_SECRET.test(last)) return false;
+  if (PUBLIC_TEXT.test(text) || POINTER.test(text) || NEVER_SECRET.test(last)) return false;
   if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
-  if (words.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
+  // The name of a scheduled job, such as `renew_credentials`, says what it does rather than what it holds.
+  const names = words.filter((_, at) => at === words.length - 1 || words[at - 1] !== 'schedule');
+  if (names.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
   if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);
   // A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.

@@ -6,7 +6,7 @@ from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
 from .plan import MERGE_OPTIONS
 from .secrecy import CONTAINS_SECRET
-from .secret_guess import looks_secret, readable
+from .secret_guess import looks_random, looks_secret, readable
 from .stored import scope_of
 from .values import all_keys, field_id, is_plain, keys_of, leaves, replaced
 
@@ -27,6 +27,8 @@ class Pillar:
         self.reasons, self.problems = set(), []
         # The paths that plain= leaves readable, although they look like a secret or contain one.
         self.exempted = set()
+        # The paths that stay readable although they look random, and that plain= does not name.
+        self.random = set()
         self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
 
     def mark(self, secrecy, joins_lists, restructure=False):
@@ -103,6 +105,8 @@ class Pillar:
                     why = "is a secret in the estate"
                 self.reasons.add(f"{write_path(keys)} {why}")
                 self.fields[path] = scalar
+            elif looks_random(keys[-1], readable(scalar)):
+                self.random.add(keys)
 
     def _find_exposed(self):
         """Report stored plain fields that are now secret. The user must seal them, as an import can't purge history."""

@@ -36,6 +36,12 @@ _PUBLIC_TEXT = re.compile(
     r"|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*",
     re.A,
 )
+# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count.
+_POINTER = re.compile(
+    r"(kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+)+([#:?]\w+)?"
+    r"|((ref\+)?vault:|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+",
+    re.A,
+)
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
 _EMBEDDED = re.compile(
     r"://(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
@@ -57,6 +63,12 @@ _VARIABLE = re.compile(rf"\$(?:env:)?{_NAME}|\{{{_NAME}\}}|<{_NAME}>|\[{_NAME}\]
 _LONGEST_VARIABLE = 100
 _URL_WITH_TOKEN = re.compile(r"https?://\S+/(?=[A-Za-z]*[0-9])[A-Za-z0-9]{12}")
 _RANDOM = re.compile(r"(?=.*[0-9])((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*")
+_DIGEST_KEY = re.compile(
+    r"(^|_)(checksum|commit|digest|fingerprint|rev|revision|source_hash|uuid)s?$|^(md5|sha\d+)(sum)?$"
+)
+_CLOUD_ID = re.compile(r"[a-z]+-[0-9a-f]{17}")
+_LONG_WORD = re.compile(r"[^\s_.,:;/@=&?-]{12,}")
+_CHANGE_OF_CLASS = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z])")
 
 
 def looks_secret(keys: Sequence[str], text: str) -> bool:
@@ -67,17 +79,28 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
         return False
     words = list(map(_snake_case, keys))
     last = words[-1]
-    if _PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(last):
+    if _is_public(last, text):
         return False
     if any("webhook" in word for word in words) and _URL_WITH_TOKEN.match(text):
         return True
-    if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in words):
+    # The name of a scheduled job, such as `renew_credentials`, says what it does rather than what it holds.
+    names = (word for at, word in enumerate(words) if not (0 < at < len(words) - 1 and words[at - 1] == "schedule"))
+    if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in names):
         return True
     if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):
         return not _SMALL_NUMBER.fullmatch(text)
     # A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.
     has_hint = last.endswith("salt") or any(_HINTS_AT_SECRET.search(word) or "private" in word for word in words)
     return has_hint and bool(_RANDOM.fullmatch(text))
+
+
+def looks_random(key: str, text: str) -> bool:
+    """Whether the text may be a generated secret, whatever its key suggests. Only a person can tell."""
+    last = _snake_case(key)
+    if _is_public(last, text) or _DIGEST_KEY.search(last) or _CLOUD_ID.fullmatch(text):
+        return False
+    # Random text changes between lowercase, capitals and digits at almost every second character. Names rarely do.
+    return any(len(_CHANGE_OF_CLASS.findall(word)) >= max(4, len(word) / 4) for word in _LONG_WORD.findall(text))
 
 
 def names_secret(key: str) -> bool:
@@ -96,6 +119,10 @@ def readable(scalar: object) -> str:
     if is_marker(scalar) and "!binary" in scalar:
         return from_outline(scalar).decode(errors="replace")
     return str(next(iter(scalar.values())) if is_marker(scalar) else scalar)
+
+
+def _is_public(key: str, text: str) -> bool:
+    return bool(_PUBLIC_TEXT.fullmatch(text) or _POINTER.fullmatch(text) or _NEVER_SECRET.search(key))
 
 
 def _holds_no_secret(text: str) -> bool:
