@@ -12,7 +12,7 @@ import { CONFIG_ROOT } from './parts.ts';
 export type CertificateFile = { name: string; pem: string; isOwn?: boolean };
 
 const DAY_MS = 86_400_000;
-const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
+export const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
 /** Prints the certificates in each subfolder, with a line that names the file before each one. */
 export const LIST_CERTIFICATES = 'tail -v -n +1 */*.crt';

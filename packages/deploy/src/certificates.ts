@@ -12,6 +12,18 @@ import { messageOf } from './text.ts';
 type Authority = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
+const SERVER_EXTENSIONS = [
+  'basicConstraints=critical,CA:FALSE',
+  'extendedKeyUsage=serverAuth,clientAuth',
+  'authorityKeyIdentifier=keyid',
+];
+
+const signerOf = (secrets: Secrets, ca: Authority): string[] => [
+  '-CA',
+  secrets.path(`${ca}.crt`),
+  '-CAkey',
+  secrets.path(`${ca}.key`),
+];
 
 /** The number of whole days until `time`, or a negative number if it has passed. */
 export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
@@ -57,20 +69,27 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
         `${ca}.key is not there, so you must provide ${secrets.path(file)} and ${name}.key. The certificate must be valid now, for both servers and clients, with the names ${names}`,
       );
     }
-    const extensions = [
-      `subjectAltName=${names}`,
-      'basicConstraints=critical,CA:FALSE',
-      'extendedKeyUsage=serverAuth,clientAuth',
-      'authorityKeyIdentifier=keyid',
-    ];
-    const signer = ['-CA', secrets.path(`${ca}.crt`), '-CAkey', secrets.path(`${ca}.key`)];
-    secrets.put(file, sign(secrets, name, extensions, [...signer, '-days', '397']));
+    const extensions = [`subjectAltName=${names}`, ...SERVER_EXTENSIONS];
+    secrets.put(file, sign(secrets, name, extensions, [...signerOf(secrets, ca), '-days', '397']));
   }
   return {
     'ca.crt': caText,
     'tls.crt': `${secrets.get(file)}\n`,
     'tls.key': `${secrets.get(`${name}.key`)}\n`,
   };
+}
+
+/**
+ * Returns a server certificate that is signed like the real ones. Its key is discarded, and nothing is saved.
+ * @returns undefined if the CA cannot sign, which matters only once a real certificate is due
+ */
+export function issueSample(secrets: Secrets): string | undefined {
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', '/dev/null'];
+  try {
+    return issue('a sample', 'sample', SERVER_EXTENSIONS, [...key, ...signerOf(secrets, 'ca')]);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Whether a certificate must be issued. Without the CA's key, the existing one is used until it expires. */
@@ -98,7 +117,11 @@ function sign(
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
   });
-  const subject = ['-key', secrets.path(`${name}.key`), '-subj', `/CN=${`Colonnade ${title}`.slice(0, 64)}`];
+  return issue(`${name}.crt`, title, extensions, ['-key', secrets.path(`${name}.key`), ...more]);
+}
+
+function issue(what: string, title: string, extensions: readonly string[], more: readonly string[]): string {
+  const subject = ['-subj', `/CN=${`Colonnade ${title}`.slice(0, 64)}`];
   const added = ['subjectKeyIdentifier=hash', ...extensions].flatMap((one) => ['-addext', one]);
   try {
     return execFileSync('openssl', ['req', '-x509', '-config', '/dev/null', ...subject, ...added, ...more], {
@@ -108,7 +131,7 @@ function sign(
   } catch (thrown) {
     throw new ColonnadeError(
       'misconfigured',
-      `${name}.crt could not be issued; this needs OpenSSL 3: ${messageOf(thrown)}`,
+      `${what} could not be issued; this needs OpenSSL 3: ${messageOf(thrown)}`,
     );
   }
 }

@@ -12,6 +12,7 @@ import { addressesOf, hostsOf, type Installation, instancesOf, reachable } from 
 import { retry } from './retry.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
+import { warnOfRejectedCa } from './strict-ca.ts';
 import { toYaml } from './text.ts';
 
 const ON_MASTER = '/etc/salt/colonnade';
@@ -33,6 +34,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
+  warnOfRejectedCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
     site.say(

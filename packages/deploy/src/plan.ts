@@ -34,6 +34,7 @@ import { openSecrets } from './secrets.ts';
 import { checkOutsideEstate } from './servers/outside-mongodb.ts';
 import { folderOf, RUNTIME_ROOT } from './shipped/pins.ts';
 import { pendingUploads } from './shipped/upload.ts';
+import { warnOfRejectedCa } from './strict-ca.ts';
 import type { Files } from './text.ts';
 
 export type Plan = {
@@ -107,6 +108,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   warnOfOldCa(site);
+  warnOfRejectedCa(site);
   await warnOfPlacement(site, installed);
   const dropped = droppedHosts(site, installed);
   const cutOff = mastersCutOff(site, renewed);

@@ -13,6 +13,7 @@ import { rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { kubernetesFiles } from './runtimes/kubernetes.ts';
 import { writePrivate } from './secrets.ts';
+import { warnOfRejectedCa } from './strict-ca.ts';
 import type { Files } from './text.ts';
 
 const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
@@ -50,6 +51,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   for (const name of globSync(services, { cwd: dir })) rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   warnOfOldCa(site);
+  warnOfRejectedCa(site);
   // Only warn, because the operator's own tools may supply the file.
   for (const name of missingNamedFiles(site))
     site.say(`warning: colonnade.yaml names ${name}, which is missing`);

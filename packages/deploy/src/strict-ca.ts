@@ -1,0 +1,49 @@
+// Salt 3008 runs on Python 3.14, which rejects some certificates that Node.js, Redis and earlier Pythons accept.
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { PEM } from './certificate-files.ts';
+import { issueSample } from './certificates.ts';
+import { bridgeCertificateOf } from './config/redis.ts';
+import { hostsOf, type Installation, instancesOf } from './installation.ts';
+import type { Secrets } from './secrets.ts';
+
+/** The checks of Python's `ssl.create_default_context`. Expiry is left out, because it has a check of its own. */
+const LIKE_PYTHON = '-x509_strict -partial_chain -auth_level 2 -purpose sslserver -no_check_time'.split(' ');
+const OWN_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
+
+/** Warns if Salt 3008 would reject the operator's CA, or a supplied certificate of a server that masters connect to. */
+export function warnOfRejectedCa(site: Installation): void {
+  const { secrets } = site;
+  const authorities = secrets.find('ca.crt')?.match(PEM) ?? [];
+  if (authorities.every((pem) => OWN_SUBJECT.test(new X509Certificate(pem).subject))) return;
+  const servers = [
+    ...instancesOf(site, ['redis', 'sentinel']).map((instance) => bridgeCertificateOf(instance).name),
+    ...hostsOf(site, 'proxy').map((host) => `proxy-${host}`),
+  ];
+  const faults = new Set([
+    // OpenSSL checks a CA strictly only as part of a chain, and the first run has not issued anything yet.
+    ...findFaults(secrets, 'ca.crt', issueSample(secrets)),
+    ...servers.flatMap((name) => findFaults(secrets, `${name}.crt`, secrets.find(`${name}.crt`))),
+  ]);
+  if (faults.size > 0)
+    site.say(
+      `warning: masters with Salt 3008 will get no pillars, because its Python rejects these files in ${secrets.path('')}: ${[...faults].join('; ')}. Reissue them as described in docs/operate/install.md#certificates`,
+    );
+}
+
+/** @param file the file to blame for faults of the server's certificate or its intermediates */
+function findFaults(secrets: Secrets, file: string, pem: string | undefined): string[] {
+  if (pem === undefined) return [];
+  const trust = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];
+  const { stderr, error } = spawnSync('openssl', ['verify', ...LIKE_PYTHON, ...trust], {
+    input: pem,
+    encoding: 'utf8',
+  });
+  // Operators who supply every certificate don't need openssl.
+  if (error !== undefined) return [];
+  const sent = pem.match(PEM)?.length ?? 1;
+  return Array.from(
+    stderr.matchAll(/^error \d+ at (\d+) depth lookup: ?(.+)$/gmu),
+    ([, depth, cause]) => `${Number(depth) < sent ? file : 'ca.crt'}: ${cause}`,
+  );
+}
