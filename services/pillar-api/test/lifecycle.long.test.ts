@@ -61,6 +61,19 @@ describe('the lifecycle of a minion', () => {
   };
   const typesOf = async (subject: string) => (await eventsOf(subject)).map(({ type }) => type);
 
+  test('with only_new, a registered minion keeps its inventory, or its lack of one', async () => {
+    const offer = async (facts: object) => {
+      const body = { master: 'east', minion_id: 'ssh-1', ...facts };
+      return (await sendPlain(world.admin, 'POST', '/inventories?only_new=true', body)).status;
+    };
+    assert.deepEqual([await offer({}), await offer(FACTS)], [201, 200]);
+    await register('ssh-1');
+    assert.deepEqual([await offer({}), await offer(FACTS)], [409, 200]);
+    await remove('ssh-1', '/inventory');
+    assert.equal(await offer(FACTS), 409);
+    await remove('ssh-1');
+  });
+
   test('goes from pending to accepted to deleted, and each step is an event with the inventory facts', async () => {
     const received = await send('web-1');
     assert.equal(received.status, 201);

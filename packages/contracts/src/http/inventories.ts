@@ -73,6 +73,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Stores the inventory of a minion. An unknown minion becomes pending',
     permission: 'inventory:send',
     scope: 'target',
+    query: z.strictObject({ only_new: z.enum(['true', 'false'], 'must be true or false').optional() }),
     body: zInventory,
     answer: zInventoryView,
     status: 201,
@@ -82,6 +83,8 @@ export const INVENTORY_OPERATIONS = [
       os: 'Operating system: `name`, `version`, `service_pack`, `string`.',
       ips: 'IPv4 and IPv6 addresses.',
       agent_type: 'Type of agent. If omitted, hooks get `salt`.',
+      only_new:
+        'With `true`, the request fails with `already_exists` if it would add or change the inventory of a registered minion.',
       properties: 'Any other JSON data. Do not include secrets.',
       minion_id: 'The reporting minion.',
       roles: "The minion's roles. A role cannot contain a comma.",

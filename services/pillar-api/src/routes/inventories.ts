@@ -1,5 +1,5 @@
 import {
-  type ColonnadeError,
+  ColonnadeError,
   clipText,
   decodeTree,
   encodeTree,
@@ -10,6 +10,7 @@ import {
 } from '@colonnade/contracts';
 import type { InventoryRecord } from '@colonnade/estate-store';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
 import { requireSender } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -38,7 +39,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   const tellHooks = noteFailures(estate, events);
   return [
     {
-      ...implement('POST /inventories', async ({ principal, actor, body }) => {
+      ...implement('POST /inventories', async ({ principal, actor, query, body }) => {
         const { master, minion_id: id, ...facts } = body;
         // Name the minion in the audit record, because the request's path does not.
         summarise(`minion: ${master}/${id}`);
@@ -46,6 +47,12 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         const before = await estate.store.getInventory(master, id);
         const minion = await estate.store.getMinion(master, id);
         const record = { master, id, facts: encodeTree(zInventoryFacts, facts) };
+        const isSame = before !== undefined && valuesEqual(before.facts, record.facts);
+        if (query.only_new === 'true' && minion !== undefined && !isSame)
+          throw new ColonnadeError(
+            'already_exists',
+            'the minion is registered, so only_new keeps its inventory',
+          );
         const state = minion === undefined ? 'pending' : 'accepted';
         const expect = before === undefined ? 'absent' : undefined;
         const { clock, atMs } = await estate.submit({
@@ -60,6 +67,8 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         return { body: view, location: `${minionPath(record)}/inventory` };
       }),
       onRefused(refusal) {
+        // The minion still gets its pillar, so it is not failing.
+        if (refusal.error.code === 'already_exists') return undefined;
         // The response doesn't wait for this, because the store may be the reason for the refusal.
         noteRefusedInventory(estate.store, refusal).catch((error) =>
           events.jobFailed('noteRefusedInventory', error),
