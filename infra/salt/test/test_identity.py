@@ -201,10 +201,10 @@ class Engine(unittest.TestCase):
 
         self.engine.os.write = full
         self.addCleanup(setattr, self.engine.os, "write", write)
-        self.refuse("cannot be written: No space left on device")
+        self.refuse(f"cannot be written: {os.path.dirname(self.file)}: No space left on device")
         self.engine.os.write = write
         gone = os.path.join(self.folder, "no", "identity")
-        self.refuse("cannot be written: No such file or directory", identity_file=gone)
+        self.refuse(f"cannot be written: {gone}.lock: No such file or directory", identity_file=gone)
         fstat = self.engine.os.fstat
         self.addCleanup(setattr, self.engine.os, "fstat", fstat)
         # Simulate a file system that doesn't store modes.
@@ -248,7 +248,7 @@ class Engine(unittest.TestCase):
         self.refuse("does not contain an identity")
         os.rename(self.file, self.file + ".real")
         os.symlink(self.file + ".real", self.file)
-        self.refuse("cannot be read")
+        self.refuse(f"identity_file cannot be read: {self.file}: Too many levels of symbolic links (Salt runs as")
 
     def test_the_token_goes_over_https_or_to_this_host_alone(self):
         self.refuse("must be https", api_url="http://colonnade.example")

@@ -14,13 +14,18 @@ GRAINS = {"saltversion": "3007", "os": "Debian", "roles": "web", "ipv4": ["127.0
 class Inventories(ModuleCase):
     def setUp(self):
         super().setUp()
-        merger = FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}).__enter__()
-        self.addCleanup(merger.__exit__)
+        self.merger = FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}).__enter__()
+        self.addCleanup(self.merger.__exit__)
         self.send = mock.patch.object(inventory, "send_inventory").start()
         self.addCleanup(mock.patch.stopall)
 
     def ask(self, grains=GRAINS, **opts):
         self.compile(opts={"grains": grains, **opts}, inventory_token_file="t", inventory_grains=["site"])
+
+    def ask_over_ssh(self, grains=GRAINS, **of_host):
+        """Return whether the inventory was sent only for a new host, and whether the host may be registered."""
+        self.ask(grains, _ssh_version=(9, 2), __master_opts__={"cachedir": self.cachedir}, **of_host)
+        return self.send.call_args.kwargs.get("only_new", False), self.merger.requests[-1][1].get("register", True)
 
     def test_chosen_grains_are_sent_when_they_change(self):
         for grains in (GRAINS, {**GRAINS, "pin": "0"}, {**GRAINS, "site": "dmz"}):
@@ -52,3 +57,25 @@ class Inventories(ModuleCase):
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
             self.ask()
         self.assertRegex(self.logged(), "'web-1'.* answered 422: roles: too many$")
+
+    def test_a_new_ssh_host_fails_until_its_grains_are_stored_and_then_follows_them(self):
+        for grains, is_new in ((GRAINS, True), ({**GRAINS, "roles": "db"}, False)):
+            self.send.side_effect = ApiError("pillar-api did not answer")
+            with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+                self.ask_over_ssh(grains)
+            self.send.side_effect = None
+            self.assertEqual(self.ask_over_ssh(grains), (is_new, True))
+
+    def test_an_existing_ssh_host_keeps_its_pillar_with_a_warning(self):
+        for error, warning in (
+            (ApiError("422", 422, {"code": "unprocessable", "detail": "unknown only_new"}), "upgrade pillar-api"),
+            (ApiError("409", 409, {"code": "already_exists"}), "keeps its pillar.*colonnade.inventory hosts="),
+            (ApiError("pillar-api did not answer"), "was not stored"),
+        ):
+            self.send.side_effect = error
+            self.assertEqual(self.ask_over_ssh(), (True, False))
+            self.assertRegex(self.log.lines[-1], f"'web-1'.*{warning}")
+
+    def test_an_ssh_host_cannot_set_options(self):
+        self.ask_over_ssh(colonnade={"api_url": "https://host.example"})
+        self.assertNotIn("api_url", self.send.call_args.args[0])

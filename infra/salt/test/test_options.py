@@ -1,10 +1,13 @@
 """Invalid options are rejected, and the log names them."""
 
+import functools
 import os
 import pathlib
+import pwd
 import unittest
 
 from colonnade_salt.lib import options as known
+from colonnade_salt.lib.api import ApiError, call_api
 from colonnade_salt.lib.bridge import MERGER_CODES
 from colonnade_salt.lib.errors import ColonnadeError
 from fake_merger import FakeMerger
@@ -54,7 +57,31 @@ class Options(ModuleCase):
         open_file = self.file(TOKEN, 0o640)
         self.refuse_naming("token_file is accessible to other users", **without, **{**good, "token_file": open_file})
         self.refuse_naming("token_file is empty", **without, **{**good, "token_file": self.file("\n")})
-        self.refuse_naming("password_file cannot be read", **without, **{**good, "password_file": "/nowhere"})
+        missing = "password_file cannot be read: /nowhere: No such file or directory (Salt runs as the user "
+        self.refuse_naming(missing, **without, **{**good, "password_file": "/nowhere"})
+        self.refuse_naming("looks like a secret", **without, **{**good, "token_file": f"{TOKEN}-{'x' * 24}"})
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_a_file_that_salts_user_cannot_read_is_named_with_the_user(self):
+        path, user = self.file("text"), pwd.getpwnam("nobody")
+        calls = [lambda: call_api({"api_url": "https://127.0.0.1:1", "api_ca": path}, "token", "GET", "/health")]
+        for changes in (
+            {"token": None, "token_file": path},
+            {"password": None, "password_file": path},
+            {"identity_file": path},
+            {"sentinel": {"hosts": ["127.0.0.1:1"], "service": "x", "password_file": path}},
+            *({"tls": {name: path}} for name in ("ca", "cert", "key")),
+        ):
+            calls.append(functools.partial(known.read_options, {}, (), self.options(**changes)))
+        for call in calls:
+            os.seteuid(user.pw_uid)
+            try:
+                with self.assertRaises((ColonnadeError, ApiError)) as caught:
+                    call()
+            finally:
+                os.seteuid(0)
+            told = getattr(caught.exception, "detail", str(caught.exception))
+            self.assertIn(f"cannot be read: {path}: Permission denied (Salt runs as the user nobody", told)
 
     def test_a_renewed_token_file_is_read_at_the_next_compile(self):
         path = self.file("first")

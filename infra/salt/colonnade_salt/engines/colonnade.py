@@ -19,6 +19,7 @@ import time
 
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
+from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.options import given_options, read_options
 from colonnade_salt.lib.redis_client import import_redis, pool_for, translate
 
@@ -73,7 +74,7 @@ def turn(batch, splay_s, max_age_s):
 def _describe(error):
     """Describe an error for the log. Only our own messages are known to contain no secrets."""
     detail = getattr(error, "detail", None)
-    return f"{error}: {detail}" if detail is not None else f"unexpected {type(error).__name__}"
+    return f"{error}: {detail}" if detail is not None else describe_unexpected(error)
 
 
 # --- The stream --------------------------------------------------------------------------------------------------

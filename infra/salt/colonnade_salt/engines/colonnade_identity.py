@@ -26,6 +26,7 @@ import time
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.files import describe_fault, describe_unexpected, is_missing, unreadable
 from colonnade_salt.lib.options import given_options
 
 log = logging.getLogger(__name__)
@@ -65,7 +66,7 @@ def start():
         except IdentityError as error:
             log.error("Colonnade: the engine cannot enrol or renew the identity: %s", error)
         except Exception as error:  # The message could quote the request, including its token.
-            log.error("Colonnade: the engine cannot enrol or renew the identity: unexpected %s", type(error).__name__)
+            log.error("Colonnade: the engine cannot enrol or renew the identity: %s", describe_unexpected(error))
         time.sleep(TURN_S)
 
 
@@ -106,7 +107,7 @@ def seconds_left(identity, now):
 
 def _enrol(options, expired, now):
     token_file = options.get("enrol_token_file")
-    if not token_file or not os.path.exists(token_file):
+    if not token_file or is_missing(token_file):
         what = "has expired" if expired else "is missing"
         fix = "save a one-time token from 'colonnade master enrol' in enrol_token_file"
         raise IdentityError(f"the identity {what}: {fix}")
@@ -121,8 +122,8 @@ def _enrol(options, expired, now):
         # Remove the spent token so that it isn't mistaken for a valid one.
         os.unlink(token_file)
     except OSError as error:
-        why = f"the used token cannot be deleted ({error.strerror})"
-        raise IdentityError(f"enrolled, but {why}: delete the file in enrol_token_file") from None
+        why = describe_fault(token_file, error)
+        raise IdentityError(f"enrolled, but the used token cannot be deleted: {why}: delete it by hand") from None
     return "enrolled"
 
 
@@ -149,7 +150,7 @@ def _ask_to_enrol(options, token, secret):
 
 def read_identity(path):
     """Return the saved identity, or None if there is none. Rejects a file that other users can access."""
-    if not os.path.exists(path):
+    if is_missing(path):
         return None
     try:
         found = json.loads(_read_private(path, "identity_file"))
@@ -168,10 +169,10 @@ def _read_private(path, option):
         with os.fdopen(fd, encoding="ascii") as file:
             mode = os.fstat(fd).st_mode
             text = file.read(16_384).strip()
-    except (OSError, UnicodeDecodeError):
-        raise IdentityError(f"{option} cannot be read") from None
+    except (OSError, UnicodeDecodeError) as error:
+        raise IdentityError(unreadable(option, path, error)) from None
     if stat.S_IMODE(mode) & 0o077:
-        raise IdentityError(f"{option} is accessible to other users; chmod it to 0600")
+        raise IdentityError(f"{option} is accessible to other users: run chmod 0600 {path}")
     return text
 
 
@@ -196,7 +197,7 @@ class _prepared:
             mode = stat.S_IMODE(os.fstat(self._fd).st_mode)
         except OSError as error:
             self.__exit__()
-            raise _unwritable(error) from None
+            raise _unwritable(self._folder, error) from None
         if mode == 0o600:
             return self
         self.__exit__()
@@ -231,8 +232,8 @@ class _prepared:
             os.close(self._fd)
 
 
-def _unwritable(error):
-    return IdentityError(f"identity_file cannot be written: {error.strerror}")
+def _unwritable(path, error):
+    return IdentityError(f"identity_file cannot be written: {describe_fault(path, error)}")
 
 
 def _read_answer(answer):
@@ -259,7 +260,7 @@ class _locked:
         try:
             self._fd = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
         except OSError as error:
-            raise _unwritable(error) from None
+            raise _unwritable(self._path, error) from None
         try:
             fcntl.flock(self._fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
             return True

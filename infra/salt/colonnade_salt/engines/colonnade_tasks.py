@@ -22,6 +22,7 @@ runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
 
 from colonnade_salt.lib.api import ApiError, call_api
 from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.options import master_token, required_options
 from colonnade_salt.lib.task_tokens import NOTHING, RETRY_S, Holders, TaskTokens, version_of
 
@@ -78,7 +79,7 @@ def _api(method, route, body, query):
 def _report(error):
     """Log an error. Only our own messages are known to contain no tokens."""
     is_ours = isinstance(error, ApiError | ColonnadeError)
-    why = getattr(error, "detail", error) if is_ours else f"unexpected {type(error).__name__}"
+    why = getattr(error, "detail", error) if is_ours else describe_unexpected(error)
     log.error("Colonnade: the engine cannot deliver task tokens, and will try again: %s", why)
 
 

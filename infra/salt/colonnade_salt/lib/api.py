@@ -7,6 +7,8 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
+from colonnade_salt.lib.files import unreadable
+
 MAX_ANSWER_BYTES = 64 * 1024 * 1024
 MAX_DETAIL_CHARACTERS = 4096
 
@@ -76,8 +78,10 @@ def _opener(options):
     if base.scheme == "https":
         try:
             context = ssl.create_default_context(cafile=options.get("api_ca"))
-        except OSError:
-            raise ApiError("COLONNADE_MISCONFIGURED: cannot read a certificate from api_ca") from None
+        except ssl.SSLError:
+            raise ApiError(f"COLONNADE_MISCONFIGURED: api_ca has no PEM certificate: {options['api_ca']}") from None
+        except OSError as error:
+            raise ApiError(f"COLONNADE_MISCONFIGURED: {unreadable('api_ca', options['api_ca'], error)}") from None
     else:
         # Without a context, Python 3.12 and later load the system's certificates, which takes longer than the call.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -2,6 +2,7 @@
 
 import fnmatch
 import json
+import os
 import pathlib
 import sys
 import time
@@ -12,6 +13,7 @@ import salt.utils.minions
 
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import unreadable
 from colonnade_salt.lib.inventory import facts_of, send_inventory
 from colonnade_salt.lib.options import required_options
 
@@ -42,9 +44,12 @@ def ask_minions(opts, minions, function, *args):
 def read_hosts(file, is_wanted):
     """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
     advice = "write it with salt-ssh '*' grains.items --static --out=json"
+    path = os.path.expanduser(str(file))
     try:
-        hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_bytes()))
-    except (OSError, TypeError, ValueError):
+        hosts = dict(json.loads(pathlib.Path(path).read_bytes()))
+    except OSError as error:
+        raise misconfigured(unreadable("the hosts= file", path, error)) from None
+    except (TypeError, ValueError):
         raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
     hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
     for host, grains in hosts.items():

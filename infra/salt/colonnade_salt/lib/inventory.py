@@ -22,6 +22,13 @@ STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
 MAX_ITEMS = 64
 # Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
 RESEND_AFTER_S = 86_400
+# The note of a salt-ssh host whose inventory Colonnade did not replace.
+_KEPT = "kept"
+_KEPT_WARNING = (
+    "Colonnade: the salt-ssh host %r keeps its pillar, but its inventory is missing or out of date, so rules don't see "
+    "its grains. To send them, which may change the pillar, save the output of salt-ssh %r grains.items --static "
+    "--out=json, and run salt-run colonnade.inventory hosts=FILE"
+)
 _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
 
@@ -63,13 +70,14 @@ def _is_reachable(text):
     return not (address.is_loopback or address.is_link_local or "%" in text)
 
 
-def send_inventory(options, minion, facts):
+def send_inventory(options, minion, facts, only_new=False):
     """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
-    call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body)
+    query = {"only_new": "true"} if only_new else None
+    call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
 
 
-def send_if_changed(opts, options, minion, deadline):
+def send_for_minion(opts, options, minion, deadline):
     """
     Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
 
@@ -77,29 +85,86 @@ def send_if_changed(opts, options, minion, deadline):
     """
     grains = opts.get("grains") or {}
     # A runner's grains are synthetic or come from a cache.
-    if opts.get("__cli") == "salt-run" or "saltversion" not in grains:
-        return
-    facts = facts_of(grains, options)
-    note = pathlib.Path(opts["cachedir"], "colonnade-inventories", _digest([options["master"], minion]))
-    is_known = False
-    with contextlib.suppress(OSError, ValueError):
-        is_known = note.read_text() == _digest(facts)
-        if is_known and time.time() - note.stat().st_mtime < RESEND_AFTER_S:
-            return
-        if not is_known:
-            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
-            note.unlink()
+    if opts.get("__cli") != "salt-run" and "saltversion" in grains:
+        note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
+        _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
+
+
+def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
+    """
+    Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+
+    Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
+    """
+    # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
+    note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
+    facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
+    if noted not in (None, _KEPT):
+        _send_if_changed(note, options, host, facts, deadline)
+        return True
     try:
-        # Leave half of the budget for the pillar.
-        in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
+        _send_in_time(options, host, facts, deadline, only_new=True)
     except (ApiError, ColonnadeError) as error:
-        why = f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
+        if error.code == "already_exists":
+            note.write(_KEPT)
+            log.warning(_KEPT_WARNING, host, host)
+        elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
+            log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
+        elif noted == _KEPT:
+            log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
+        else:
+            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+        return False
+    note.write(_digest(facts))
+    return True
+
+
+def _send_if_changed(note, options, minion, facts, deadline):
+    noted = note.read()
+    is_known = noted == _digest(facts)
+    if is_known and note.is_recent():
+        return
+    if noted and not is_known:
+        # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
+        note.write("")
+    try:
+        _send_in_time(options, minion, facts, deadline)
+    except (ApiError, ColonnadeError) as error:
         if not is_known:
-            raise ColonnadeError("unavailable", why) from None
-        log.warning("Colonnade: minion %r: %s", minion, why)
-    with contextlib.suppress(OSError):
-        note.parent.mkdir(mode=0o700, exist_ok=True)
-        note.write_text(_digest(facts))
+            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+        log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
+    note.write(_digest(facts))
+
+
+def _send_in_time(options, minion, facts, deadline, **how):
+    # Leave half of the budget for the pillar.
+    in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
+
+
+def _why_not_stored(error):
+    return f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
+
+
+class _Note:
+    """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
+
+    def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
+        self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
+
+    def read(self) -> str | None:
+        with contextlib.suppress(OSError, ValueError):
+            return self._file.read_text()
+        return None
+
+    def is_recent(self) -> bool:
+        with contextlib.suppress(OSError):
+            return time.time() - self._file.stat().st_mtime < RESEND_AFTER_S
+        return False
+
+    def write(self, text: str) -> None:
+        with contextlib.suppress(OSError):
+            self._file.parent.mkdir(mode=0o700, exist_ok=True)
+            self._file.write_text(text)
 
 
 def _digest(value):

@@ -2,12 +2,11 @@
 
 import json
 import logging
-import os
 import re
-import stat
 import time
 
 from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import is_missing, read_private_file, require_readable
 
 log = logging.getLogger(__name__)
 
@@ -156,8 +155,8 @@ def _tls_options(tls):
     tls = {} if tls is True else tls
     _check(tls, _TLS_OPTIONS, "tls.")
     for name in ("ca", "cert", "key"):
-        if name in tls and not os.access(tls[name], os.R_OK):
-            raise misconfigured(f"the file in option tls.{name} cannot be read")
+        if name in tls:
+            require_readable(tls[name], f"the file in option tls.{name}")
     if "key" in tls and "cert" not in tls:
         raise misconfigured("option tls.key needs tls.cert")
     return tls
@@ -176,8 +175,8 @@ def _identity(options):
     path = options.get("identity_file")
     if path is None:
         return None
-    if not os.path.exists(path):
-        log.warning("Colonnade: there is no identity yet, because identity_file does not exist")
+    if is_missing(path):
+        log.warning("Colonnade: there is no identity yet, because identity_file does not exist: %s", path)
         return None
     try:
         found = json.loads(read_secret(options, "identity"))
@@ -208,14 +207,4 @@ def read_secret(options, name, prefix=""):
         return options.get(name)
     if name in options:
         raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
-    try:
-        with open(options[file_name], "rb", buffering=0) as file:
-            mode = os.fstat(file.fileno()).st_mode
-            text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
-    except (OSError, UnicodeDecodeError):
-        raise misconfigured(f"{prefix}{file_name} cannot be read") from None
-    if stat.S_IMODE(mode) & 0o077:
-        raise misconfigured(f"{prefix}{file_name} is accessible to other users; chmod it to 0600")
-    if not text:
-        raise misconfigured(f"{prefix}{file_name} is empty")
-    return text
+    return read_private_file(options[file_name], f"{prefix}{file_name}")

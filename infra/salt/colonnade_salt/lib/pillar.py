@@ -13,7 +13,8 @@ import time
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.inventory import send_if_changed
+from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
 
@@ -35,12 +36,16 @@ def pillar_of(opts, minion_id, args, kwargs):
     except ColonnadeError as error:
         failure = error
     except Exception as error:  # The message could contain anything, so it must not reach a minion.
-        failure = ColonnadeError("internal", f"unexpected {type(error).__name__} in the module")
+        failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
     raise ColonnadeError(failure.code) from None
 
 
 def _fetch(opts, minion_id, args, kwargs):
+    is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
+    if is_ssh:
+        # salt-ssh mixes in the options that the host reports, which must not configure this module.
+        opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
     conf = read_options(opts, args, kwargs)
     # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
     redis = import_redis()
@@ -50,8 +55,10 @@ def _fetch(opts, minion_id, args, kwargs):
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = _may_register(opts, minion_id)
-    if conf["register"] and "inventory_token_file" in conf:
-        send_if_changed(opts, conf, minion_id, deadline)
+    if is_ssh and "inventory_token_file" in conf:
+        conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
+    elif conf["register"] and "inventory_token_file" in conf:
+        send_for_minion(opts, conf, minion_id, deadline)
     try:
         reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
     except ColonnadeError as error:

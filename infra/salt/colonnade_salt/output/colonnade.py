@@ -1,4 +1,4 @@
-"""Outputter that prints the result of ``colonnade.explain`` as a tree. Use ``--out=json`` for the raw data."""
+"""Outputter that prints ``colonnade.explain`` as a tree, and an error as one line. ``--out=json`` has the raw data."""
 
 import base64
 import json
@@ -6,6 +6,8 @@ import json
 
 def output(data, **kwargs):
     """Format each key with its sources, the winning scope, and the scopes that it overrode, nearest first."""
+    if isinstance(data, dict) and data.get("outputter") == "colonnade" and "problems" in data:
+        return "\n".join(data["problems"])
     if not isinstance(data, dict) or not isinstance(data.get("keys"), dict):
         return data if isinstance(data, str) else json.dumps(data, indent=4, default=str)
     lines = ["{minion} of {master}, clock {clock}, pillarenv {pillarenv}".format(**data)]

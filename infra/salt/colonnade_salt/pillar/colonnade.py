@@ -90,6 +90,8 @@ def _lib_api(__name__):
     import urllib.parse
     import urllib.request
 
+    from colonnade_salt.lib.files import unreadable
+
     MAX_ANSWER_BYTES = 64 * 1024 * 1024
     MAX_DETAIL_CHARACTERS = 4096
 
@@ -155,8 +157,10 @@ def _lib_api(__name__):
         if base.scheme == "https":
             try:
                 context = ssl.create_default_context(cafile=options.get("api_ca"))
-            except OSError:
-                raise ApiError("COLONNADE_MISCONFIGURED: cannot read a certificate from api_ca") from None
+            except ssl.SSLError:
+                raise ApiError(f"COLONNADE_MISCONFIGURED: api_ca has no PEM certificate: {options['api_ca']}") from None
+            except OSError as error:
+                raise ApiError(f"COLONNADE_MISCONFIGURED: {unreadable('api_ca', options['api_ca'], error)}") from None
         else:
             # Without a context, Python 3.12 and later load the system's certificates, which takes longer than the call.
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -772,12 +776,82 @@ def _lib_explain(__name__):
     return locals()
 
 
+# === lib/files.py =====================================================================================================
+def _lib_files(__name__):
+    """Reads the files that options name, and says why one can't be used. The official packages don't run Salt as root."""
+
+    import os
+    import pwd
+    import re
+    import stat
+
+    from colonnade_salt.lib.errors import misconfigured
+
+    _LIKE_A_SECRET = re.compile(r"[\w+=-]{24}")
+
+    def read_private_file(path: str | os.PathLike, what: str) -> str:
+        """Return the first line of a file that only its owner may read. Raises ``misconfigured``, naming it as ``what``."""
+        try:
+            with open(path, "rb", buffering=0) as file:
+                mode = os.fstat(file.fileno()).st_mode
+                text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
+        except (OSError, UnicodeDecodeError) as error:
+            raise misconfigured(unreadable(what, path, error)) from None
+        if stat.S_IMODE(mode) & 0o077:
+            raise misconfigured(f"{what} is accessible to other users: run chmod 0600 {path}")
+        if not text:
+            raise misconfigured(f"{what} is empty: {path}")
+        return text
+
+    def require_readable(path: str, what: str) -> None:
+        """Raise ``misconfigured`` for a file that a library would fail to open, because its error would name no path."""
+        try:
+            open(path, "rb", buffering=0).close()
+        except OSError as error:
+            raise misconfigured(unreadable(what, path, error)) from None
+
+    def is_missing(path: str) -> bool:
+        """Unlike ``os.path.exists``, this doesn't mistake a file in a forbidden folder for a missing one."""
+        try:
+            os.stat(path)
+        except OSError as error:
+            return isinstance(error, FileNotFoundError)
+        return False
+
+    def unreadable(what: str, path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
+        """Return the message for a file that cannot be read."""
+        return f"{what} cannot be read: {describe_fault(path, error)}"
+
+    def describe_fault(path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
+        """Name the path, the cause and the user."""
+        if not os.path.isabs(path) and _LIKE_A_SECRET.search(str(path)) and not os.path.lexists(path):
+            return "there is no such file, and its name looks like a secret: give the path of a file that contains it"
+        cause = error.strerror if isinstance(error, OSError) else "Not a text file"
+        advice = ", who needs access to it and to its folders" if isinstance(error, PermissionError) else ""
+        return f"{path}: {cause} (Salt runs as the user {_user()}{advice})"
+
+    def describe_unexpected(error: Exception) -> str:
+        """Describe an error without its message, which could contain a secret."""
+        if isinstance(error, OSError) and isinstance(error.filename, str):
+            return describe_fault(error.filename, error)
+        return f"unexpected {type(error).__name__}"
+
+    def _user() -> str:
+        try:
+            return pwd.getpwuid(os.geteuid()).pw_name
+        except KeyError:
+            return str(os.geteuid())
+
+    return locals()
+
+
 # === lib/fleet.py =====================================================================================================
 def _lib_fleet(__name__):
     """Runner helpers that collect grains from minions, send inventories and report progress."""
 
     import fnmatch
     import json
+    import os
     import pathlib
     import sys
     import time
@@ -788,6 +862,7 @@ def _lib_fleet(__name__):
 
     from colonnade_salt.lib.api import ApiError
     from colonnade_salt.lib.errors import misconfigured
+    from colonnade_salt.lib.files import unreadable
     from colonnade_salt.lib.inventory import facts_of, send_inventory
     from colonnade_salt.lib.options import required_options
 
@@ -815,9 +890,12 @@ def _lib_fleet(__name__):
     def read_hosts(file, is_wanted):
         """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
         advice = "write it with salt-ssh '*' grains.items --static --out=json"
+        path = os.path.expanduser(str(file))
         try:
-            hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_bytes()))
-        except (OSError, TypeError, ValueError):
+            hosts = dict(json.loads(pathlib.Path(path).read_bytes()))
+        except OSError as error:
+            raise misconfigured(unreadable("the hosts= file", path, error)) from None
+        except (TypeError, ValueError):
             raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
         hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
         for host, grains in hosts.items():
@@ -896,6 +974,13 @@ def _lib_inventory(__name__):
     MAX_ITEMS = 64
     # Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
     RESEND_AFTER_S = 86_400
+    # The note of a salt-ssh host whose inventory Colonnade did not replace.
+    _KEPT = "kept"
+    _KEPT_WARNING = (
+        "Colonnade: the salt-ssh host %r keeps its pillar, but its inventory is missing or out of date, so rules don't see "
+        "its grains. To send them, which may change the pillar, save the output of salt-ssh %r grains.items --static "
+        "--out=json, and run salt-run colonnade.inventory hosts=FILE"
+    )
     _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
     def sent_grains(options):
@@ -932,12 +1017,13 @@ def _lib_inventory(__name__):
             return False
         return not (address.is_loopback or address.is_link_local or "%" in text)
 
-    def send_inventory(options, minion, facts):
+    def send_inventory(options, minion, facts, only_new=False):
         """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
         body = {"master": options["master"], "minion_id": minion, **facts}
-        call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body)
+        query = {"only_new": "true"} if only_new else None
+        call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
 
-    def send_if_changed(opts, options, minion, deadline):
+    def send_for_minion(opts, options, minion, deadline):
         """
         Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
 
@@ -945,29 +1031,81 @@ def _lib_inventory(__name__):
         """
         grains = opts.get("grains") or {}
         # A runner's grains are synthetic or come from a cache.
-        if opts.get("__cli") == "salt-run" or "saltversion" not in grains:
-            return
-        facts = facts_of(grains, options)
-        note = pathlib.Path(opts["cachedir"], "colonnade-inventories", _digest([options["master"], minion]))
-        is_known = False
-        with contextlib.suppress(OSError, ValueError):
-            is_known = note.read_text() == _digest(facts)
-            if is_known and time.time() - note.stat().st_mtime < RESEND_AFTER_S:
-                return
-            if not is_known:
-                # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
-                note.unlink()
+        if opts.get("__cli") != "salt-run" and "saltversion" in grains:
+            note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
+            _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
+
+    def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
+        """
+        Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+
+        Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
+        """
+        # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
+        note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
+        facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
+        if noted not in (None, _KEPT):
+            _send_if_changed(note, options, host, facts, deadline)
+            return True
         try:
-            # Leave half of the budget for the pillar.
-            in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
+            _send_in_time(options, host, facts, deadline, only_new=True)
         except (ApiError, ColonnadeError) as error:
-            why = f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
+            if error.code == "already_exists":
+                note.write(_KEPT)
+                log.warning(_KEPT_WARNING, host, host)
+            elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
+                log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
+            elif noted == _KEPT:
+                log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
+            else:
+                raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+            return False
+        note.write(_digest(facts))
+        return True
+
+    def _send_if_changed(note, options, minion, facts, deadline):
+        noted = note.read()
+        is_known = noted == _digest(facts)
+        if is_known and note.is_recent():
+            return
+        if noted and not is_known:
+            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
+            note.write("")
+        try:
+            _send_in_time(options, minion, facts, deadline)
+        except (ApiError, ColonnadeError) as error:
             if not is_known:
-                raise ColonnadeError("unavailable", why) from None
-            log.warning("Colonnade: minion %r: %s", minion, why)
-        with contextlib.suppress(OSError):
-            note.parent.mkdir(mode=0o700, exist_ok=True)
-            note.write_text(_digest(facts))
+                raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+            log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
+        note.write(_digest(facts))
+
+    def _send_in_time(options, minion, facts, deadline, **how):
+        # Leave half of the budget for the pillar.
+        in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
+
+    def _why_not_stored(error):
+        return f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
+
+    class _Note:
+        """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
+
+        def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
+            self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
+
+        def read(self) -> str | None:
+            with contextlib.suppress(OSError, ValueError):
+                return self._file.read_text()
+            return None
+
+        def is_recent(self) -> bool:
+            with contextlib.suppress(OSError):
+                return time.time() - self._file.stat().st_mtime < RESEND_AFTER_S
+            return False
+
+        def write(self, text: str) -> None:
+            with contextlib.suppress(OSError):
+                self._file.parent.mkdir(mode=0o700, exist_ok=True)
+                self._file.write_text(text)
 
     def _digest(value):
         return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
@@ -1030,12 +1168,11 @@ def _lib_options(__name__):
 
     import json
     import logging
-    import os
     import re
-    import stat
     import time
 
     from colonnade_salt.lib.errors import misconfigured
+    from colonnade_salt.lib.files import is_missing, read_private_file, require_readable
 
     log = logging.getLogger(__name__)
 
@@ -1172,8 +1309,8 @@ def _lib_options(__name__):
         tls = {} if tls is True else tls
         _check(tls, _TLS_OPTIONS, "tls.")
         for name in ("ca", "cert", "key"):
-            if name in tls and not os.access(tls[name], os.R_OK):
-                raise misconfigured(f"the file in option tls.{name} cannot be read")
+            if name in tls:
+                require_readable(tls[name], f"the file in option tls.{name}")
         if "key" in tls and "cert" not in tls:
             raise misconfigured("option tls.key needs tls.cert")
         return tls
@@ -1190,8 +1327,8 @@ def _lib_options(__name__):
         path = options.get("identity_file")
         if path is None:
             return None
-        if not os.path.exists(path):
-            log.warning("Colonnade: there is no identity yet, because identity_file does not exist")
+        if is_missing(path):
+            log.warning("Colonnade: there is no identity yet, because identity_file does not exist: %s", path)
             return None
         try:
             found = json.loads(read_secret(options, "identity"))
@@ -1220,17 +1357,7 @@ def _lib_options(__name__):
             return options.get(name)
         if name in options:
             raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
-        try:
-            with open(options[file_name], "rb", buffering=0) as file:
-                mode = os.fstat(file.fileno()).st_mode
-                text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
-        except (OSError, UnicodeDecodeError):
-            raise misconfigured(f"{prefix}{file_name} cannot be read") from None
-        if stat.S_IMODE(mode) & 0o077:
-            raise misconfigured(f"{prefix}{file_name} is accessible to other users; chmod it to 0600")
-        if not text:
-            raise misconfigured(f"{prefix}{file_name} is empty")
-        return text
+        return read_private_file(options[file_name], f"{prefix}{file_name}")
 
     return locals()
 
@@ -1356,7 +1483,8 @@ def _lib_pillar(__name__):
     from colonnade_salt.lib.breaker import Breaker
     from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
     from colonnade_salt.lib.errors import ColonnadeError
-    from colonnade_salt.lib.inventory import send_if_changed
+    from colonnade_salt.lib.files import describe_unexpected
+    from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
     from colonnade_salt.lib.options import MARKER, read_options
     from colonnade_salt.lib.redis_client import import_redis
 
@@ -1377,11 +1505,15 @@ def _lib_pillar(__name__):
         except ColonnadeError as error:
             failure = error
         except Exception as error:  # The message could contain anything, so it must not reach a minion.
-            failure = ColonnadeError("internal", f"unexpected {type(error).__name__} in the module")
+            failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
         log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
         raise ColonnadeError(failure.code) from None
 
     def _fetch(opts, minion_id, args, kwargs):
+        is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
+        if is_ssh:
+            # salt-ssh mixes in the options that the host reports, which must not configure this module.
+            opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
         conf = read_options(opts, args, kwargs)
         # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
         redis = import_redis()
@@ -1391,8 +1523,10 @@ def _lib_pillar(__name__):
         if not breaker.allows():
             raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
         conf["register"] = _may_register(opts, minion_id)
-        if conf["register"] and "inventory_token_file" in conf:
-            send_if_changed(opts, conf, minion_id, deadline)
+        if is_ssh and "inventory_token_file" in conf:
+            conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
+        elif conf["register"] and "inventory_token_file" in conf:
+            send_for_minion(opts, conf, minion_id, deadline)
         try:
             reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
         except ColonnadeError as error:
@@ -1839,6 +1973,7 @@ _COPIES = {
     "colonnade_salt.lib.connection": _lib_connection,
     "colonnade_salt.lib.errors": _lib_errors,
     "colonnade_salt.lib.explain": _lib_explain,
+    "colonnade_salt.lib.files": _lib_files,
     "colonnade_salt.lib.fleet": _lib_fleet,
     "colonnade_salt.lib.inventory": _lib_inventory,
     "colonnade_salt.lib.masking": _lib_masking,

@@ -4,13 +4,14 @@ import importlib.util
 import pathlib
 import runpy
 
-from salt.exceptions import CommandExecutionError
+import salt.loader
 
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError
-from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
 from colonnade_salt.lib.explain import explain_pillar
+from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.fleet import send_inventories
 
 # Without this list, Salt may expose imported functions as commands too.
@@ -31,7 +32,7 @@ def explain(minion, pillarenv=None, saltenv="base", key=None):
         salt-run colonnade.explain web-1 key=motd
         salt-run colonnade.explain web-1 pillarenv=base --out=json
     """
-    return _run(explain_pillar, minion, pillarenv, saltenv, key)
+    return _report(explain_pillar, minion, pillarenv, saltenv, key)
 
 
 def export(
@@ -91,7 +92,7 @@ def export(
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files, "share": share}
     writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure}
-    return _report(_move().export_estate, token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
+    return _report(_of_move("export_estate"), token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
 
 
 def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillarenv=None):
@@ -105,7 +106,7 @@ def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillar
         salt-run colonnade.compare keep=motd
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
-    return _report(_move().compare_estate, pillarenv=pillarenv, **rendering)
+    return _report(_of_move("compare_estate"), pillarenv=pillarenv, **rendering)
 
 
 def inventory(tgt="*", hosts=None, cached=False):
@@ -128,28 +129,33 @@ def inventory(tgt="*", hosts=None, cached=False):
     return _report(send_inventories, tgt, hosts, cached)
 
 
-def _move():
-    if importlib.util.find_spec("colonnade_salt.lib.export") is None:
-        raise CommandExecutionError("single files cannot export: install the whole colonnade_salt folder, or use pip")
-    return importlib.import_module("colonnade_salt.lib.export.move")
+def _of_move(name):
+    """Return a function of the export, which is imported only when it is called."""
+
+    def work(*args, **kwargs):
+        if importlib.util.find_spec("colonnade_salt.lib.export") is None:
+            raise misconfigured("single files cannot export: install the whole colonnade_salt folder, or use pip")
+        return getattr(importlib.import_module("colonnade_salt.lib.export.move"), name)(*args, **kwargs)
+
+    return work
 
 
 def _report(work, *args, **kwargs):
-    """Like ``_run``, but an error becomes a report, because salt-run prints a traceback for any exception."""
-    try:
-        return _run(work, *args, **kwargs)
-    except CommandExecutionError as error:
-        __context__["retcode"] = 1
-        return {"problems": [str(error)], "summary": "Stopped. Fix the cause, then run it again.", "retcode": 1}
-
-
-def _run(work, *args, **kwargs):
+    """Return the result of ``work``. An error becomes a report, because salt-run prints a traceback for exceptions."""
     try:
         result = work(__opts__, *args, **kwargs)
     except ColonnadeError as error:
-        raise CommandExecutionError(f"{error}: {error.detail}") from None
+        result = _stopped(f"{error}: {error.detail}")
     except ApiError as error:
-        raise CommandExecutionError(str(error)) from None
+        result = _stopped(str(error))
+    except OSError as error:
+        result = _stopped(describe_unexpected(error))
     # The result's code is salt-run's exit code. This one is the job's success flag.
     __context__["retcode"] = result.get("retcode", 0)
     return result
+
+
+def _stopped(problem):
+    report = {"problems": [problem], "summary": "Stopped. Fix the cause, then run it again.", "retcode": 1}
+    # A single-file installation may not include output/colonnade.py.
+    return {**report, "outputter": "colonnade"} if "colonnade" in salt.loader.outputters(__opts__) else report

@@ -1,0 +1,99 @@
+// Real salt-ssh logs in to this machine. sshd serves each connection over its standard streams, so it needs no port.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { isSoakTest } from '../support/generated-cases.ts';
+import { copyLibrary } from '../support/salt.ts';
+import { type TestStack, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+
+const run = promisify(execFile);
+const SSHD = '/usr/sbin/sshd';
+const MODULE = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colonnade_salt');
+
+export const withoutSshd = existsSync(SSHD) ? false : 'needs sshd';
+
+/** A rule on a grain applies to a new host at once, but not to one that was registered without an inventory. */
+export async function checkSshHosts(world: TestStack, python: string): Promise<void> {
+  await using dir = await tempDir('salt-ssh');
+  const at = (name: string) => path.join(dir.path, name);
+  const salt = await configure(world, python, at);
+  const write = writeEstate(world.api);
+  const rule = { field: 'properties.grains.site', op: 'eq', value: 'ssh-site' };
+  const imported = [
+    { kind: 'collection', id: 'by-site', name: 'By site', rule },
+    { kind: 'pillar', tgt_type: 'collection', collection_id: 'by-site', name: 'monitoring', value: 'on' },
+  ];
+  const answer = await fetch(`${world.stack.api.url}/import`, {
+    method: 'POST',
+    headers: {
+      authorization: `Bearer ${world.stack.secrets.adminToken}`,
+      'content-type': 'application/x-ndjson',
+    },
+    body: imported.map((record) => JSON.stringify(record)).join('\n'),
+  });
+  assert.ok(answer.ok, await answer.text());
+  await write.minion('ssh', 'old1', []);
+
+  const ask = async (host: string) => {
+    const { stdout, stderr } = await salt('salt-ssh', host, 'config.get', 'monitoring', 'unset');
+    return [JSON.parse(stdout)[host], /keeps its pillar.*colonnade\.inventory/u.test(stderr)];
+  };
+  assert.deepEqual(await ask('new1'), ['on', false]);
+  assert.equal((await world.api.call('GET', '/masters/ssh/minions/new1')).status, 200);
+  assert.deepEqual(await ask('old1'), ['unset', true]);
+  if (!isSoakTest) return;
+  await writeFile(at('hosts.json'), (await salt('salt-ssh', 'old1', 'grains.items', '--static')).stdout);
+  await salt('salt-run', 'colonnade.inventory', `hosts=${at('hosts.json')}`);
+  assert.deepEqual(await ask('old1'), ['on', false]);
+}
+
+/** @returns a function that runs one of Salt's programs */
+async function configure({ api, stack, addMaster }: TestStack, python: string, at: (name: string) => string) {
+  const { redisUser: username, redisPassword: password, token } = await addMaster('ssh');
+  const sender = await api.call('POST', '/tokens', { sub: 'ssh-inventories', inventories_of: 'ssh' });
+  await writeFile(at('inventory-token'), (sender.value as { token: string }).token, { mode: 0o600 });
+  await copyLibrary(at('lib'));
+  await mkdir('/run/sshd', { recursive: true });
+  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('key')]);
+  await writeFile(at('known_hosts'), `127.0.0.1 ${await readFile(at('key.pub'), 'utf8')}`);
+  const sshd = [`HostKey ${at('key')}`, `AuthorizedKeysFile ${at('key.pub')}`, 'StrictModes no', 'UsePAM no'];
+  await writeFile(at('sshd_config'), [...sshd, 'Subsystem sftp internal-sftp', ''].join('\n'));
+  const bin = path.dirname(python);
+  const host = {
+    host: '127.0.0.1',
+    user: 'root',
+    priv: at('key'),
+    timeout: 300,
+    thin_dir: at('thin'),
+    set_path: `${bin}:$PATH`,
+    ssh_options: [
+      `ProxyCommand="${SSHD} -i -f ${at('sshd_config')}"`,
+      `UserKnownHostsFile=${at('known_hosts')}`,
+    ],
+    grains: { site: 'ssh-site' },
+  };
+  await writeFile(at('roster'), JSON.stringify({ new1: host, old1: host }));
+  const colonnade = {
+    ...{ master: 'ssh', port: stack.redis.port, username, password, token, budget_ms: 10_000 },
+    ...{ api_url: stack.api.url, inventory_token_file: at('inventory-token'), inventory_grains: ['site'] },
+  };
+  const quick = { enable_fqdns_grains: false, enable_gpu_grains: false };
+  const config = {
+    ...quick,
+    ...{ id: 'master', user: 'root', root_dir: at('root'), roster_file: at('roster'), ssh_priv: at('key') },
+    ...{ ssh_minion_opts: quick, module_dirs: [MODULE], ext_pillar: [{ colonnade }] },
+  };
+  await writeFile(at('master'), JSON.stringify(config));
+  const env = {
+    ...process.env,
+    PYTHONPATH: at('lib'),
+    PYTHONWARNINGS: 'ignore',
+    PYTHONDONTWRITEBYTECODE: '1',
+  };
+  return (program: string, ...args: string[]) =>
+    run(path.join(bin, program), ['-c', at(''), '--out=json', ...args], { env });
+}
