@@ -5,6 +5,7 @@ import { appendFile, cp, mkdir, readdir, readFile, writeFile } from 'node:fs/pro
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, orderedText, toPlain } from '@colonnade/value';
+import { parse } from 'yaml';
 import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
@@ -13,6 +14,7 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 import { diffStatesInCi, tryBranchOnMinion } from './render-recipes.ts';
+import { checkSshHosts, withoutSshd } from './ssh-hosts.ts';
 
 const version = (/move-(\d+)\.soak/u.exec(process.argv[1] ?? '')?.[1] ?? '3008') as SaltVersion;
 
@@ -256,14 +258,19 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     assert.match(await stored('/collections'), /"items":\[\]/u);
   });
 
-  test('a refused token is reported without a traceback', async () => {
+  test('errors of the runners are reported without a traceback', async () => {
     await writeFile(fileOf('secrets', 'wrong'), 'wrong', { mode: 0o600 });
     const { code, text } = await salt.saltRun('colonnade.export', fileOf('secrets', 'wrong'));
     assert.match(text, /answered 401.*the token is wrong/u);
-    const missing = await salt.saltRun('colonnade.export', fileOf('secrets', 'missing'));
-    assert.match(missing.text, /COLONNADE_MISCONFIGURED/u);
-    assert.doesNotMatch(text + missing.text, /Traceback/u);
-    assert.deepEqual([code, missing.code], [1, 1]);
+    const missing = await salt.saltRun('colonnade.inventory', `hosts=${fileOf('missing')}`);
+    const { problems, outputter } = missing.value as Report & { outputter: string };
+    const cause = `${fileOf('missing')}: No such file or directory (Salt runs as the user root)`;
+    assert.deepEqual(problems, [`COLONNADE_MISCONFIGURED: the hosts= file cannot be read: ${cause}`]);
+    // Salt uses the outputter named in the result, unless --out overrides it.
+    const unknown = await salt.saltRun('colonnade.explain', 'nobody', `--out=${outputter}`);
+    assert.match(unknown.text, /^Colonnade has no minion 'nobody'.*$/mu);
+    assert.doesNotMatch(text + missing.text + unknown.text, /Traceback/u);
+    assert.deepEqual([code, missing.code, unknown.code], [1, 1, 1]);
   });
 
   test('the runner sends the inventory of a running minion', async () => {
@@ -399,7 +406,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       site: { '!ref': 'colonnade:grains:site' },
     };
     await using _ = await givePillar('made', made, 'web-3');
-    const highstateOfNew = () => callAs('web-3', MINIONS['web-2'], 'state.show_highstate');
+    const highstateOfNew = () => callAs('web-3', MINIONS['web-2'], 'state.show_highstate', 'pillarenv=auto');
     const fromColonnade = await highstateOfNew();
     assert.match(fromColonnade, /BEGIN PRIVATE KEY/u);
 
@@ -420,11 +427,27 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       );
     });
 
-    await configureMaster({ ext_pillar: [OTHER_SOURCE], pillar_roots: { base: [fileOf('rendered')] } });
+    const manual = await readFile(path.join(import.meta.dirname, '../../docs/salt/render.md'), 'utf8');
+    const [roots = ''] = /pillar_roots:\n.*/u.exec(manual) ?? [];
+    await configureMaster({
+      ...parse(roots.replace(/\/srv[\w/-]+/u, fileOf('rendered'))),
+      minion_data_cache: true,
+    });
+    // The newest minion has never left its grains in the master's cache.
+    const compared = await run('compare', 'cached=True', 'pillarenv=auto', 'skip=web-3');
+    assert.match(compared.summary, /All 5 minions get the same/u, compared.text);
+
+    await configureMaster({ ext_pillar: [OTHER_SOURCE] });
     await salt.restartMaster({ library: false });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
     assert.equal(await highstateOfNew(), fromColonnade);
     assert.equal(await itemsOfRunning(), itemsFromFiles);
   });
+
+  test(
+    'a new salt-ssh host gets its pillar at once, and an existing one keeps its own',
+    { skip: withoutSshd },
+    () => checkSshHosts(world, salt.python),
+  );
 });

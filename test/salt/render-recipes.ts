@@ -56,12 +56,22 @@ app: {test.nop: [workers: {{ pillar.app.workers }}, site: {{ grains.site }}]}
       'salt/top.sls': "base: {'*': [colonnade.guard, app]}",
       'salt/app.sls': app(''),
     },
-    { 'estate/collections/web.yaml': web(16) },
+    {
+      'estate/collections/web.yaml': web(16),
+      'salt/_modules/acme.py': 'def nothing():\n    return ""\n',
+      'salt/app.sls': app("{{ salt['acme.nothing']() }}"),
+    },
   );
+  if (platform === 'github') {
+    // GitHub checks out a merge with main, which has moved on since the event's base.
+    await shell('git branch event-base main && git checkout --quiet main');
+    await commit({ 'estate/base.yaml': 'pillars: {word: changed-by-others}' });
+    await shell('git checkout --quiet --detach && git merge --quiet --no-edit change');
+  }
   const read = async (file: string) => parse(await readFile(path.join(EXAMPLES, 'ci', file), 'utf8'));
   const job =
     platform === 'github'
-      ? `BASE=main\n${(await read('github-actions.yml')).jobs.states.steps[1].run}`
+      ? `BASE=event-base\n${(await read('github-actions.yml')).jobs.states.steps[1].run}`
       : `CI_MERGE_REQUEST_DIFF_BASE_SHA=main\n${(await read('gitlab-ci.yml')).states.script.join('\n')}`;
   const output = await shell(`${job} --master m1`);
   assert.equal(output.match(/environments are left out/gu)?.length, 1, output);

@@ -31,6 +31,10 @@ show_states() {
       user: $user, root_dir: $root, enable_fqdns_grains: false,
       file_roots: {base: [$stubs, "\($root)/salt"]}, pillar_roots: {base: ["\($root)/pillar"]}
     }' grains.json > "$root/minion"
+    # Unlike a highstate, show_lowstate doesn't load custom modules, such as those in salt/_modules.
+    if [[ $minion == "${minions[0]}" ]] && compgen -G "$root/salt/_*" > /dev/null; then
+      salt-call --local --config-dir "$root" saltutil.sync_all refresh=False > /dev/null
+    fi
     # Salt returns errors as strings. The order field would change for every state after a new one.
     salt-call --local --config-dir "$root" --out json state.show_lowstate |
       jq --sort-keys '.local[] | if type == "object" then del(.order) else error end' > "$out/$minion"

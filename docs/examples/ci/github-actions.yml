@@ -51,9 +51,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false}
-      - env:
-          BASE: ${{ github.event.pull_request.base.sha }}
-        run: ci/diff-states.sh "$BASE" web-1.example db-1.example   # one minion for each role
+      # HEAD is the pull request merged into main. Its first parent can be newer than the event's base.sha.
+      - run: ci/diff-states.sh HEAD^1 web-1.example db-1.example   # one minion for each role
 
   apply:
     if: github.event_name == 'push'
