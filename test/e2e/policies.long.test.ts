@@ -122,6 +122,13 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   await change('POST', `/pillars/${secret.pid}`, '/replace', { value: { password: 'second' } });
   assert.equal(await generation(/"waiting":\["db","motd"\],"reason":".*20-check/), first);
   assert.equal(await served(), accepted);
+  await estate.collection('later');
+  await change('PUT', '/masters/held/minions/web-1', '', { collections: ['web', 'later'] });
+  const collections = async () => {
+    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    return reply.ok && reply.collections;
+  };
+  assert.deepEqual(await collections(), ['web']);
   assert.equal(await served('web-1', 'base'), 'forbidden');
   assert.equal(await served('newcomer'), 'forbidden');
 
@@ -138,6 +145,8 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   await estate.update(motd.pid, 'better');
   assert.notEqual(await generation(/"waiting":\[\]/), first);
   assert.match(await served(), /"password":"second"},"motd":"better"/);
+  assert.deepEqual(await collections(), ['later', 'web']);
+  assert.doesNotMatch(await served(), /colonnade:collections/);
   assert.match(await (await world.api.stream('GET', '/export')).text(), /serve"?: ?"?generation/);
 
   await estate.update(motd.pid, 'forbidden');

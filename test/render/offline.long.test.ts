@@ -98,8 +98,12 @@ async function compareEstate(estateSeed: number): Promise<void> {
     assert.equal(orderedText(decrypted[id] ?? null), orderedText(withoutStatus(served[id])), id);
 }
 
+/** Keeps only the collections of the `colonnade` key. */
 function withoutStatus(pillar: Value | undefined): Value {
-  return objectOf(entriesOf(pillar as ValueObject).filter(([name]) => name !== 'colonnade'));
+  const { collections } = (pillar as ValueObject).colonnade as ValueObject;
+  assert.ok(Array.isArray(collections));
+  const others = entriesOf(pillar as ValueObject).filter(([name]) => name !== 'colonnade');
+  return objectOf([...others, ['colonnade', { collections }]]);
 }
 
 /** The secrets that --secrets doesn't supply, and generated passwords and keys. */

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { decodeTree, type Effects, zPlan } from '@colonnade/contracts';
+import { COLLECTIONS_KEY, decodeTree, type Effects, zPlan } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { openShell } from '../../packages/cli/test/shell.ts';
 import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
@@ -139,15 +139,23 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
 }
 
 function differences(was: ValueObject, now: ValueObject): string[] {
-  // The `colonnade` key describes the response and is not a pillar.
+  const [had, has] = [was, now].map(
+    ({ colonnade }) => new Set((colonnade as ValueObject).collections as string[]),
+  ) as [Set<string>, Set<string>];
+  const memberships = [
+    ...Array.from(had.difference(has), (before) => lineOf({ path: COLLECTIONS_KEY, before })),
+    ...Array.from(has.difference(had), (after) => lineOf({ path: COLLECTIONS_KEY, after })),
+  ];
+  // The rest of the `colonnade` key describes the response.
   const names = new Set([was, now].flatMap(Object.keys)).difference(new Set(['colonnade']));
-  return [...names].flatMap((name) => {
+  const values = [...names].flatMap((name) => {
     const [before, after] = [was[name], now[name]];
     if (before === undefined || after === undefined) return lineOf({ path: name, before, after });
     return diffValues(before, after).changes.map((change) =>
       lineOf({ ...change, path: name + change.path.replaceAll('/', ':') }),
     );
   });
+  return [...memberships, ...values];
 }
 
 function lineOf({ path, before, after }: Sides): string {

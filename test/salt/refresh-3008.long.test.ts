@@ -62,7 +62,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
           { colonnade_tasks: { folder, interval_s: 2, renew_s: 5 } },
         ],
       },
-      states: {},
+      states: { 'top.sls': "base:\n  'I@colonnade:collections:linux':\n    - linux\n" },
       pillars: { 'top.sls': "base:\n  '*':\n    - app\n", 'app.sls': witness('first') },
     });
   });
@@ -122,19 +122,33 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     ]);
   });
 
-  test("a task's token is a private file on its minion that is renewed, and removed when the task ends", async () => {
-    const until = <T>(what: string, look: () => Promise<T>) =>
-      waitFor(what, look, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
-        throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
-      });
-    await salt.salt('saltutil.sync_modules');
-    await estate.collection('web');
+  test('joining an empty collection refreshes the minion, so that Salt can target it and its parent', async () => {
+    await estate.collection('linux');
+    await world.api.call('POST', '/collections', { id: 'web', name: 'web', parent_id: 'linux' });
     await world.api.call(
       'PUT',
       `/masters/${MASTER}/minions/${WEB}`,
       { collections: ['web'] },
       { 'if-match': '*' },
     );
+    await waitFor(
+      'the list on the minion',
+      async () =>
+        String(((await held(WEB, 'colonnade')) as { collections?: [] }).collections) === 'linux,web',
+      { limitMs: 180_000, everyMs: 1000 },
+    );
+    const pinged = await salt.saltTo('-I', 'colonnade:collections:web', 'test.ping');
+    assert.deepEqual(pinged.value, { [WEB]: true }, pinged.text);
+    const top = await salt.saltTo('*', 'state.show_top');
+    assert.deepEqual(top.value, { [WEB]: { base: ['linux'] }, [DB]: {} }, top.text);
+  });
+
+  test("a task's token is a private file on its minion that is renewed, and removed when the task ends", async () => {
+    const until = <T>(what: string, look: () => Promise<T>) =>
+      waitFor(what, look, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
+        throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
+      });
+    await salt.salt('saltutil.sync_modules');
     const schema = { 'x-colonnade-identity': { file: true } };
     await world.api.call('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema });
     const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];

@@ -41,5 +41,5 @@ export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall
     assert.equal(code, 0, text);
   }
   const { value, text } = await saltCall('-c', home, 'pillar.keys', 'colonnade');
-  assert.deepEqual(value, { local: ['bridge', 'clock', 'master'] }, text);
+  assert.deepEqual(value, { local: ['bridge', 'clock', 'collections', 'master'] }, text);
 }

@@ -34,6 +34,17 @@ class Answers(ModuleCase):
         answer = self.compile()
         self.assertEqual(answer, {"role": "web", "colonnade": {"bridge": "ok", "clock": 42, "master": MASTER}})
 
+    def test_the_marker_lists_the_collections_with_or_without_markers_in_the_pillar(self):
+        def answer(request, entry):
+            body = {"clock": 42, "collections": ["linux", "web"], "pillar": {}}
+            if request["minion_id"] == "marked":
+                return json.dumps({"id": entry, "v": 1, "ok": False, "marked": {**body, "names": []}})
+            return json.dumps({"id": entry, "v": 1, "ok": True, **body})
+
+        self.merger(answer)
+        for minion in ("plain", "marked"):
+            self.assertEqual(self.compile(minion)["colonnade"]["collections"], ["linux", "web"])
+
     def test_a_minion_without_pillars_still_gets_the_marker(self):
         self.merger(lambda request, entry: {})
         self.assertEqual(list(self.compile()), ["colonnade"])

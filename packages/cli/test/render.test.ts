@@ -55,7 +55,7 @@ test('minions come from the files, --minion or --grains, and what is missing is 
   assert.match(said, /no grains for web-1, so memberships by rule may be missing: debian\./u);
   assert.match(said, /environments are left out.*: dev\./u);
   assert.deepEqual(pillarOf('web-1'), {
-    colonnade: { bridge: 'ok', master: 'east' },
+    colonnade: { bridge: 'ok', collections: ['web'], master: 'east' },
     motd: 'hello',
     role: 'web',
   });

@@ -86,7 +86,7 @@ describe('the handwritten codec for bridge messages', () => {
 
   const replies = [
     '{"clock":7,"id":"1-2","ok":true,"pillar":{"a":1,"b":1.0},"v":1}',
-    '{"clock":7,"id":"1-2","ok":true,"pillar":null,"v":1}',
+    '{"clock":7,"collections":["web"],"id":"1-2","ok":true,"pillar":null,"v":1}',
     '{"error":{"code":"expired","message":"x"},"id":"1-2","ok":false,"v":1}',
   ];
   for (const reply of replies) {
@@ -94,7 +94,10 @@ describe('the handwritten codec for bridge messages', () => {
       const [read, expected] = [readBridgeReply(reply), decode(zBridgeReply, reply)];
       assert.equal(read.ok, expected.ok);
       if (read.ok && expected.ok) {
-        assert.deepEqual([read.v, read.id, read.clock], [expected.v, expected.id, expected.clock]);
+        assert.deepEqual(
+          [read.v, read.id, read.clock, read.collections],
+          [expected.v, expected.id, expected.clock, expected.collections],
+        );
         assert.ok(valuesEqual(read.pillar, expected.pillar as Value));
       } else assert.deepEqual({ ...read }, { ...expected });
     });

@@ -18,7 +18,7 @@ import { zMasterId, zMinionId } from './names.ts';
  */
 
 const REQUEST_KEYS = 7;
-const REPLY_KEYS = 5;
+const REPLY_KEYS = 6;
 
 /** Serializes a request as canonical JSON. */
 export function writeBridgeRequest(request: BridgeRequest): string {
@@ -77,7 +77,9 @@ export function readBridgeReply(text: string): BridgeReply {
     tree.ok === true &&
     typeof tree.id === 'string' &&
     isIntFrom(tree.clock, Number.MIN_SAFE_INTEGER) &&
-    tree.pillar !== undefined;
+    tree.pillar !== undefined &&
+    Array.isArray(tree.collections) &&
+    tree.collections.every((id) => typeof id === 'string');
   if (!isPlain) return decodeTree(zBridgeReply, tree);
-  return { v: 1, id: tree.id as string, ok: true, pillar: tree.pillar as Value, clock: Number(tree.clock) };
+  return { ...(tree as object), v: 1, clock: Number(tree.clock) } as BridgeReply;
 }

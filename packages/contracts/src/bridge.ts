@@ -71,6 +71,15 @@ export const BRIDGE_ERROR_CODES = [
 ] as const;
 export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
 
+/**
+ * The path at which Salt finds a minion's collections. Effects use it as a path, and a minion's policies as a key, so
+ * that a change of membership counts as a change of the pillar.
+ */
+export const COLLECTIONS_KEY = 'colonnade:collections';
+
+/** The minion's collections and their ancestors, sorted. Mergers up to 0.4.0 don't send them. */
+const zCollections = z.array(z.string()).optional();
+
 export const zBridgeReply = z.union([
   z.strictObject({
     v: int({ min: 1, max: 1 }),
@@ -78,6 +87,7 @@ export const zBridgeReply = z.union([
     ok: z.literal(true),
     pillar: zValue,
     clock: int(),
+    collections: zCollections,
   }),
   z.strictObject({
     v: int({ min: 1, max: 1 }),
@@ -88,7 +98,9 @@ export const zBridgeReply = z.union([
      * Carries a pillar that has numeric keys, bytes or large integers. The values listed in `names` are outlines that
      * use markers for these types. A module that understands the markers ignores `error`.
      */
-    marked: z.strictObject({ clock: int(), names: z.array(z.string()), pillar: zValue }).optional(),
+    marked: z
+      .strictObject({ clock: int(), collections: zCollections, names: z.array(z.string()), pillar: zValue })
+      .optional(),
   }),
 ]);
 export type BridgeReply = z.infer<typeof zBridgeReply>;

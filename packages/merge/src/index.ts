@@ -28,5 +28,5 @@ export { hasDefinitions, withPolicies } from './policies.ts';
 export { type Candidate, fitRuled, ruleHolds } from './rules/holds.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { targetOfEnv } from './target.ts';
-export { type CollectionTree, createCollectionTree } from './tree.ts';
+export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';
 export { type Merged, type MergedKey, mergeScopes } from './winners.ts';

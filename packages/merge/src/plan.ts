@@ -8,7 +8,7 @@ import type {
 } from '@colonnade/estate-store';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
-import type { CollectionTree } from './tree.ts';
+import { type CollectionTree, withAncestors } from './tree.ts';
 import { type Merged, mergeScopes } from './winners.ts';
 
 const MAX_QUOTED_CHARS = 200;
@@ -33,7 +33,14 @@ type PlanRequest = {
 
 /** The outcome of evaluating a request against one snapshot of the estate. */
 export type Plan =
-  | { kind: 'merged'; envs: readonly string[]; scopes: readonly string[]; merged: Merged }
+  | {
+      kind: 'merged';
+      envs: readonly string[];
+      scopes: readonly string[];
+      merged: Merged;
+      /** What Salt can target. It doesn't depend on the environments in the request. */
+      collections: string[];
+    }
   | { kind: 'unknown_minion'; onUnknownMinion: MasterRecord['onUnknownMinion'] };
 
 /**
@@ -64,5 +71,6 @@ export function planMerge(
       reason: 'foreign_pillarenv',
     });
   }
-  return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope) };
+  const collections = withAncestors(minion.collections, tree);
+  return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }

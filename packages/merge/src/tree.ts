@@ -27,6 +27,11 @@ export function createCollectionTree(records: readonly CollectionRecord[]): Coll
   };
 }
 
+/** Returns these collections and their ancestors, sorted, so that the order of memberships doesn't change the list. */
+export function withAncestors(collections: readonly string[], tree: CollectionTree): string[] {
+  return [...new Set(collections.flatMap(tree.branch))].sort();
+}
+
 /** A missing parent is an error, because the merge would silently lack the pillars of a whole branch. */
 function parentOf(
   record: CollectionRecord,

@@ -65,6 +65,23 @@ function start(changes: Partial<MergeDeps> = {}) {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
+test("the answer lists a minion's collections and their ancestors", async () => {
+  const parents = { web: 'linux', linux: undefined, db: 'linux', other: undefined };
+  const tree = createCollectionTree(
+    Object.entries(parents).map(([id, parentId]) => ({ id, name: id, parentId, owner: 'ann', ...by })),
+  );
+  const minion = { master: 'm1', id: 'web-1', collections: ['web', 'db'], registeredBy: 'api', ...by };
+  const member = { ...view, tree: () => tree, minion: () => minion };
+  const merge = start({
+    estate: {
+      read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(member) }),
+    },
+  });
+  merge.stored.resolve();
+  merge.opened.resolve();
+  assert.deepEqual((await merge.answer).collections, ['db', 'linux', 'web']);
+});
+
 describe('the audit record of a merge', () => {
   test('is stored while the KMS decrypts, and describes the response', async () => {
     const merge = start();

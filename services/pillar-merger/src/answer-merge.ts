@@ -43,6 +43,8 @@ export type MergeAnswer = {
   pillar: { readonly [name: string]: Value };
   /** The names of the values that contain markers for numeric keys, bytes or large integers. */
   marked?: readonly string[];
+  /** The minion's collections and their ancestors. */
+  collections?: string[];
   /** The generation that the pillar comes from, if the master serves generations. */
   generation?: string;
 };
@@ -81,9 +83,14 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
   const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
   await deps.reserve?.(storedBytes(plan.merged));
-  const { keys, grains, ...served } = plan.fromGeneration
+  const {
+    keys,
+    grains,
+    collections = plan.collections,
+    ...served
+  } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
-    : { keys: layeredKeys(plan.merged), grains: plan.grains };
+    : { keys: layeredKeys(plan.merged), grains: plan.grains, collections: undefined };
   const needed = neededKeys(keys);
   const secrets = secretsOf(needed);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
@@ -99,7 +106,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     await recorded;
   }
   const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened, grains);
-  const answer = { clock, pillar, ...(marked.length > 0 && { marked }) };
+  const answer = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
   if (plan.fromGeneration) return { ...answer, ...served };
   return { ...answer, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }

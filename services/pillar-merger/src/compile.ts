@@ -1,5 +1,6 @@
 import {
   type Call,
+  COLLECTIONS_KEY,
   ColonnadeError,
   LIMITS,
   type mergerCompile,
@@ -81,7 +82,7 @@ function compileOne(
     const plan = planMerge(view, request, policy);
     if (plan.kind === 'merged') {
       const own = { facts: factsOf(master, minionId), grains: readGrains(view, request, plan.merged) };
-      return weigh(plan.merged, own, view.master(master)?.serve === 'generation');
+      return weigh(plan, own, view.master(master)?.serve === 'generation');
     }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
@@ -98,16 +99,25 @@ const ERROR_BYTES = 256;
  * Builds a minion's result and measures it. A pillar that is too large for a message becomes an error, which lasts
  * until the minion has fewer or smaller pillars.
  */
-function weigh(merged: Merged, own: Own, isServed: boolean): Weighed {
+function weigh(
+  { merged, collections }: { merged: Merged; collections: string[] },
+  own: Own,
+  isServed: boolean,
+): Weighed {
   let bytes = ERROR_BYTES;
   const keys = layeredKeys(merged);
   const compiled = resultOf(merged, keys, own);
+  // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
+  if (isServed || collections.length > 0) compiled.pillar[COLLECTIONS_KEY] = collections;
   const result = isServed ? { ...compiled, sources: secretSources(merged, own.grains) } : compiled;
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
   if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
     bytes += Buffer.byteLength(canonicalText(result));
-  else for (const record of keys.flatMap(({ layers }) => layers)) bytes += recordBytes(record);
+  else {
+    bytes += Buffer.byteLength(JSON.stringify(collections));
+    for (const record of keys.flatMap(({ layers }) => layers)) bytes += recordBytes(record);
+  }
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${quantity(merged.size, 'pillar is', 'pillars are')} ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
@@ -121,7 +131,7 @@ function resultOf(
   merged: Merged,
   keys: readonly LayeredKey[],
   own: Own,
-): { pillar: Value; secrets: string[] } {
+): { pillar: ValueObject; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
   const secrets: string[] = [];
   for (const [name, value] of resolveBlind(keys, own)) {

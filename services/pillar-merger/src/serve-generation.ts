@@ -1,6 +1,7 @@
 import {
   type Accepted,
   type Call,
+  COLLECTIONS_KEY,
   ColonnadeError,
   carryOutline,
   hasEncMarker,
@@ -69,7 +70,8 @@ export function secretSources(merged: Merged, grains: ValueObject | undefined): 
 }
 
 /**
- * Returns the keys of a minion's accepted pillar, overridden by those of its tasks.
+ * Returns the keys of a minion's accepted pillar, overridden by those of its tasks. A generation from 0.4.0 or earlier
+ * has no `collections`.
  * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
  */
 export async function acceptedKeys(
@@ -77,7 +79,12 @@ export async function acceptedKeys(
   live: Merged,
   ask: AskAccepted,
   call: Call,
-): Promise<{ generation: string; keys: LayeredKey[]; grains: ValueObject | undefined }> {
+): Promise<{
+  generation: string;
+  keys: LayeredKey[];
+  grains: ValueObject | undefined;
+  collections: string[] | undefined;
+}> {
   const accepted = await ask({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
     // `unavailable` would trip the master's circuit breaker for all of its minions.
@@ -91,7 +98,9 @@ export async function acceptedKeys(
   sources.delete(GRAINS_SOURCE);
   const pillar = accepted.pillar as ValueObject;
   // Hidden names appear only in the sources.
-  const keys = [...new Set([...keysOf(pillar), ...sources.keys()])].map((name): LayeredKey => {
+  const names = new Set([...keysOf(pillar), ...sources.keys()]);
+  names.delete(COLLECTIONS_KEY);
+  const keys = [...names].map((name): LayeredKey => {
     const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
     return { name, strategy, layers: layers.map((layer) => recordOf(name, layer, live)) };
@@ -100,7 +109,8 @@ export async function acceptedKeys(
     .filter(([name, { winner }]) => isTask(winner.pillarenv) && kindOf(name) === undefined)
     .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
   const byName = new Map([...keys, ...ofTasks].map((key) => [key.name, key]));
-  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains };
+  const collections = pillar[COLLECTIONS_KEY] as string[] | undefined;
+  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains, collections };
 }
 
 const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };

@@ -156,7 +156,7 @@ def _unmarked(marked, entry):
         if not isinstance(names, list):
             raise TypeError
         values = {name: from_outline(pillar[name]) for name in names}
-        return {"ok": True, "clock": marked["clock"], "pillar": {**pillar, **values}}
+        return {**marked, "ok": True, "pillar": {**pillar, **values}}
     except (KeyError, TypeError, ValueError, RecursionError):
         why = f"the reply to request {entry} has a marker that this module cannot read: update the module"
         raise ColonnadeError("bad_reply", why) from None

@@ -69,7 +69,9 @@ def _fetch(opts, minion_id, args, kwargs):
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], "master": conf["master"]}
+    # An older merger doesn't send the collections, and an empty list would claim that there are none.
+    listed = {"collections": reply["collections"]} if "collections" in reply else {}
+    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
     return result
 
 

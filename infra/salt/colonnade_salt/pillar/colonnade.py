@@ -452,7 +452,7 @@ def _lib_bridge(__name__):
             if not isinstance(names, list):
                 raise TypeError
             values = {name: from_outline(pillar[name]) for name in names}
-            return {"ok": True, "clock": marked["clock"], "pillar": {**pillar, **values}}
+            return {**marked, "ok": True, "pillar": {**pillar, **values}}
         except (KeyError, TypeError, ValueError, RecursionError):
             why = f"the reply to request {entry} has a marker that this module cannot read: update the module"
             raise ColonnadeError("bad_reply", why) from None
@@ -1537,7 +1537,9 @@ def _lib_pillar(__name__):
         result = dict(reply["pillar"])
         if MARKER in result:
             log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-        result[MARKER] = {"bridge": "ok", "clock": reply["clock"], "master": conf["master"]}
+        # An older merger doesn't send the collections, and an empty list would claim that there are none.
+        listed = {"collections": reply["collections"]} if "collections" in reply else {}
+        result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
         return result
 
     def _may_register(opts, minion_id):

@@ -64,7 +64,9 @@ export async function renderFromServer(session: Session, options: Options): Prom
         const { keys, build } = mergeMinion(minion, options.env, estate.tree, pillarsOf);
         for (const record of keys.flatMap(({ layers }) => layers).filter(holdsSecrets))
           if (!opened.has(record)) opened.set(record, await revealPillar(api, record, revealing));
-        yield { id, ...build(opened, estate.grains.get(id)) };
+        const { collections, ...built } = build(opened, estate.grains.get(id));
+        // Top files may still target collections after Colonnade is gone.
+        yield { id, ...built, status: { collections } };
       } catch (thrown) {
         if (!(thrown instanceof ColonnadeError) || thrown.code !== 'value_invalid') throw thrown;
         failed.push({ id, why: thrown.message });

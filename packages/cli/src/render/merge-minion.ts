@@ -8,6 +8,7 @@ import {
   mergeScopes,
   neededKeys,
   resolveScopes,
+  withAncestors,
   withPolicies,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
@@ -27,7 +28,11 @@ export function mergeMinion(
   const keys = neededKeys(layeredKeys(merged));
   const build = (opened: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
     const { pillar, marked } = buildPillar(keys, factsOf(minion.master, minion.id), opened, grains);
-    return { pillar: withPolicies(pillar, merged, true), marked };
+    return {
+      pillar: withPolicies(pillar, merged, true),
+      marked,
+      collections: withAncestors(minion.collections, tree),
+    };
   };
   return { keys, build };
 }

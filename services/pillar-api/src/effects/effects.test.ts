@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { collectionTarget, joinOutline, minionTarget, rootTarget, SECRET_MASK } from '@colonnade/contracts';
+import {
+  COLLECTIONS_KEY,
+  collectionTarget,
+  joinOutline,
+  minionTarget,
+  rootTarget,
+  SECRET_MASK,
+} from '@colonnade/contracts';
 import { type Mutation, openSqliteStore, type PillarDraft } from '@colonnade/estate-store';
 import {
   createCollectionTree,
@@ -191,6 +198,7 @@ test('reports a change once for all the minions it reaches, including through re
   ]);
   assert.deepEqual(await estate.rows(join('e', ['db'], 'absent')), [
     ['app', undefined, { url: url('one') }, 'e'],
+    [COLLECTIONS_KEY, undefined, 'db', 'e'],
   ]);
   assert.equal((await estate.effects(create('idle', 'db', 1))).affected, 0);
 });
@@ -210,7 +218,7 @@ test('secrets are masked, and so is a value that becomes one', async () => {
     await secretsOf(update('db', 'pg', { port: 2, password: { '!sealed': 'ba9876543210' } })),
     ['changed'],
   );
-  assert.deepEqual(await secretsOf(join('c', [])), ['lost']);
+  assert.deepEqual(await secretsOf(join('c', [])), ['lost', undefined]);
 });
 
 test('a whole secret that only moves does not change, although it is encrypted again', async () => {
@@ -344,7 +352,8 @@ test('the effects match the difference between full merges before and after the 
   const mergeWhole = async (id: string) => {
     const minion = await store.getMinion('m', id);
     assert.ok(minion);
-    const { scopes } = resolveScopes('auto', minion, createCollectionTree(await store.listCollections()));
+    const tree = createCollectionTree(await store.listCollections());
+    const { scopes } = resolveScopes('auto', minion, tree);
     const read = await store.snapshot({ ...NOTHING, scopes });
     const keys = layeredKeys(mergeScopes(scopes, (scope) => read.scopes.get(scope) ?? []));
     const find = (name: string) => keys.find((key) => key.name === name);
@@ -352,7 +361,7 @@ test('the effects match the difference between full merges before and after the 
     const values = new Map(
       keys.filter((key) => !isHidden(key)).map(({ name }) => [name, resolver.resolve(name)]),
     );
-    return { values, faults: resolver.faults };
+    return { values, faults: resolver.faults, collections: new Set(minion.collections.flatMap(tree.branch)) };
   };
   const NAMES = ['x', 'y', 'z'];
   const name = fc.constantFrom(...NAMES);
@@ -420,10 +429,37 @@ test('the effects match the difference between full merges before and after the 
       );
       assert.deepEqual(
         new Set(changes.filter(isOwn).map((row) => [row.path, row.before, row.after])),
-        new Set(rows.map(({ shown }) => [shown.path, shown.before, shown.after])),
+        new Set([
+          ...rows.map(({ shown }) => [shown.path, shown.before, shown.after]),
+          ...Array.from(old.collections.difference(now.collections), (left) => [
+            COLLECTIONS_KEY,
+            left,
+            undefined,
+          ]),
+          ...Array.from(now.collections.difference(old.collections), (got) => [
+            COLLECTIONS_KEY,
+            undefined,
+            got,
+          ]),
+        ]),
       );
     }
   }
+});
+
+test('the effects show the collections that minions join and leave, even if those have no pillars', async () => {
+  await using estate = await openEstate();
+  const rows = async (mutation: Mutation) =>
+    (await estate.effects(mutation)).changes.map(
+      ({ path, before = '', after = '', minions }) => `${path} ${before}>${after} ${minions}`,
+    );
+  assert.deepEqual(await rows(join('c', ['web'])), [
+    'colonnade:collections db> m/c',
+    'colonnade:collections >eu m/c',
+    'colonnade:collections >web m/c',
+  ]);
+  assert.deepEqual(await rows(place('db', 'eu')), ['colonnade:collections >eu m/c']);
+  assert.deepEqual(await rows(join('b', ['db', 'eu', 'web'])), []);
 });
 
 const DEEP = { '*': { default: 'deep' } };
@@ -440,7 +476,7 @@ test('a default strategy affects every name that has no entry of its own, in any
     assert.deepEqual(await changed(create(scope, 'colonnade_merge', DEEP)), ['app:port m/a']);
     assert.deepEqual(await changed(create(scope, 'colonnade_merge', { '*': 'deep' })), []);
   }
-  assert.ok((await changed(join('a', ['web', 'idle']))).includes('app:port m/a'));
+  assert.deepEqual(await changed(join('a', ['web', 'idle'])), ['app:port m/a', `${COLLECTIONS_KEY} m/a`]);
 });
 
 test('removing a default strategy is checked against references and schemas', async () => {

@@ -17,6 +17,7 @@ import { type Both, both, createComparer, type Outcome } from './compare.ts';
 import { type CoverageOf, createCoverage } from './coverage.ts';
 import { type Dependencies, findDependencies } from './dependencies.ts';
 import { addPillar, createGraph, follow, GRAINS, type Graph } from './graph.ts';
+import { createMembershipComparer } from './memberships.ts';
 import type { Convert, Scope } from './merging.ts';
 import { createJudge, type SchemaRunner } from './misfits.ts';
 import { type Minion, namesOf, reachesMinions } from './mutated.ts';
@@ -201,7 +202,8 @@ async function compareAll(
   const mayBreak = (name: string) =>
     held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
   const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || mayBreak(name))));
-  if (names.size === 0) return tally.result();
+  const showsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
+  if (names.size === 0 && !showsMemberships) return tally.result();
 
   const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
   const read: typeof readBoth = async (scopes) => {
@@ -250,6 +252,7 @@ async function compareAll(
   await judge.judgeNew(ofNew);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
+  const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
   const surprises = options.onWarnings && createSurprises(change, options.suspectsAll);
   const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
   const coverage = !among && options.onCoverage ? createCoverage(sides[1].tree) : undefined;
@@ -260,12 +263,14 @@ async function compareAll(
       const scope = minionEnv(minion.id, minion.master);
       if (isWide) coverage?.addMinion(minion.collections);
       const groups = comparer.groupsOf(collections, minion.master);
+      const joined = showsMemberships ? compareMemberships(collections) : [];
       const isReached =
         fromNothing ||
+        joined.length > 0 ||
         changed.has(scope) ||
         change.grains.has(keyOf(minion)) ||
         groups.some(({ isTouched }) => isTouched);
-      return isReached ? { member, minion, scope, groups } : [];
+      return isReached ? { member, minion, scope, groups, joined } : [];
     });
     const own = await read(reached.map(({ scope }) => scope));
     const grains = await readGrains(
@@ -273,11 +278,16 @@ async function compareAll(
       comparer.needsGrains ? reached.map(({ minion }) => keyOf(minion)) : [],
       change,
     );
-    for (const { member, minion, scope, groups } of reached) {
+    for (const { member, minion, scope, groups, joined } of reached) {
       const hasOwn = own.some((side) => side.has(scope));
       const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
       const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
-      tally.add({ minion: keyOf(minion) }, outcomes, coverage?.counterFor(minion.collections));
+      // The watcher doesn't get these rows, so that they change neither what an approval covers nor its limits.
+      tally.add(
+        { minion: keyOf(minion) },
+        [...outcomes, ...joined],
+        coverage?.counterFor(minion.collections),
+      );
       judge.add(minion, outcomes);
       surprises?.add(groups[0]?.scopes[1] ?? [], layers?.[1]);
       watch(member, outcomes, layers, grains.get(keyOf(minion)));

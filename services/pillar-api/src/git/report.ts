@@ -1,5 +1,12 @@
 import { createHash } from 'node:crypto';
-import { type ChangeRow, type Effects, nameScope, type Plan, type PlanOutcome } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  COLLECTIONS_KEY,
+  type Effects,
+  nameScope,
+  type Plan,
+  type PlanOutcome,
+} from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { objectOf, orderedText, type Value } from '@colonnade/value';
 import { writeReference } from '@colonnade/value/outline';
@@ -69,7 +76,9 @@ export function digestOf(
   effects: Effects | undefined,
   held: readonly ProtectionRecord[],
 ): string {
-  const rows = (effects?.changes ?? []).map(({ path, env, before, after, secret }) => {
+  // Leave out the rows of memberships, so that a digest from 0.4.0 still confirms the same plan.
+  const ofValues = (effects?.changes ?? []).filter(({ path }) => path !== COLLECTIONS_KEY);
+  const rows = ofValues.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });
     return orderedText(objectOf(fields.filter((field): field is [string, Value] => field[1] !== undefined)));
   });

@@ -102,11 +102,16 @@ const NEEDS_NEWER_MODULE = canonicalText({
  * @param sealBytes the number of bytes that sealing will add
  * @throws ColonnadeError `too_large`
  */
-export function successText(entryId: string, { clock, pillar, marked }: MergeAnswer, sealBytes = 0): string {
+export function successText(
+  entryId: string,
+  { clock, collections = [], pillar, marked }: MergeAnswer,
+  sealBytes = 0,
+): string {
+  const head = `"clock":${clock},"collections":${JSON.stringify(collections)}`;
   const text =
     marked === undefined
-      ? `{"clock":${clock},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
-      : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{"clock":${clock},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
+      ? `{${head},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
+      : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{${head},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
   return checkReplySize(text, sealBytes);
 }
 

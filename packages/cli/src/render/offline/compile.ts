@@ -12,7 +12,7 @@ import { fakeWholeSecret } from './whole-secret.ts';
 
 export type Compiler = {
   /** @throws ColonnadeError `value_invalid` */
-  compile(minion: Minion): { pillar: ValueObject; marked: string[] };
+  compile(minion: Minion): { pillar: ValueObject; marked: string[]; collections: string[] };
   /** The paths of the secrets that got a stand-in although their shape is unknown. */
   guessed: { wholes: ReadonlySet<string>; fields: ReadonlySet<string> };
 };

@@ -83,15 +83,15 @@ function* compileAll(
   note: (text: string) => void,
 ): Generator<RenderedMinion> {
   const failed: Failure[] = [];
-  // The guard state stops a run whose pillar lacks this key. It has no clock, so that two renders can be compared.
-  const status = { bridge: 'ok', master };
   {
     using progress = createProgress();
     for (const [at, minion] of minions.entries()) {
       progress.say(`rendering minion ${at + 1} of ${minions.length}`);
       const { id, grains } = minion;
       try {
-        const compiled = compile(minion);
+        const { collections, ...compiled } = compile(minion);
+        // The guard state stops a run whose pillar lacks this key. It has no clock, so that renders can be compared.
+        const status = { bridge: 'ok', collections, master };
         if (failed.length === 0) yield { id, ...compiled, status };
       } catch (thrown) {
         if (!(thrown instanceof ColonnadeError)) throw thrown;

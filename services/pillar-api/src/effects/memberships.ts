@@ -1,0 +1,27 @@
+import { COLLECTIONS_KEY } from '@colonnade/contracts';
+import { type CollectionTree, withAncestors } from '@colonnade/merge';
+import { type Both, both, type Outcome } from './compare.ts';
+
+/**
+ * Returns a function that compares the collections by which Salt can target a minion. Each collection that it joins or
+ * leaves is one row, so that the number of rows doesn't depend on the other memberships.
+ */
+export function createMembershipComparer(trees: Both<CollectionTree>) {
+  const known = new Map<string, readonly Outcome[]>();
+  const compare = (collections: Both<readonly string[]>): Outcome[] => {
+    const [had, has] = both(trees, (tree, side) => new Set(withAncestors(collections[side], tree)));
+    const rowsOf = (side: 'before' | 'after', ids: Set<string>) =>
+      Array.from(ids, (id) => ({
+        key: `${side} ${id}`,
+        bytes: COLLECTIONS_KEY.length + id.length,
+        shown: { path: COLLECTIONS_KEY, [side]: id },
+      }));
+    const rows = [...rowsOf('before', had.difference(has)), ...rowsOf('after', has.difference(had))];
+    return rows.length === 0 ? [] : [{ env: undefined, rows, broken: [], trials: [], more: false }];
+  };
+  return (collections: Both<readonly string[]>): readonly Outcome[] => {
+    const key = collections.join(';');
+    if (!known.has(key)) known.set(key, compare(collections));
+    return known.get(key) ?? [];
+  };
+}
