@@ -3,36 +3,35 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { generatedCases, isSoakTest } from '../support/generated-cases.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyLibrary } from '../support/salt.ts';
-import { seed } from '../support/seed.ts';
 import { stackForTests } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
-/** Each test in `trees/test_trees.py` that writes its own tree needs its own master. */
-const WRITTEN_TREES = 13;
+/** Each test in `trees/test_trees.py` needs its own master. */
+const WRITTEN_TREES = 16;
 
 test('exported trees are right for new minions and compatible with earlier exports', {
   skip: await reasonToSkip(),
   timeout: 3_600_000,
-}, async (t) => {
+}, async () => {
   await using world = await stackForTests();
   await using folder = await tempDir('trees');
   const { api, redis, secrets } = world.stack;
-  const trees = generatedCases(40);
   const masters = [];
-  for (let number = 0; number < trees + WRITTEN_TREES; number++) {
+  for (let number = 0; number < WRITTEN_TREES; number++) {
     const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
   }
   await copyLibrary(folder.path);
   const releases = {
     '0.2': isSoakTest ? await unpackRelease(RELEASES['0.2']) : null,
-    '0.3': await unpackRelease(RELEASES['0.3']),
+    '0.3': isSoakTest ? await unpackRelease(RELEASES['0.3']) : null,
+    '0.4': await unpackRelease(RELEASES['0.4']),
   };
   const python = await ensureVenv(
     'salt-3008',
@@ -48,13 +47,10 @@ test('exported trees are right for new minions and compatible with earlier expor
   });
   const settings = {
     masters,
-    trees,
-    seed,
     releases,
     folder: folder.path,
     token_file: secrets.adminTokenFile,
   };
   running.child.stdin?.end(JSON.stringify(settings));
-  const { stdout } = await running.catch(({ stderr }) => assert.fail(stderr));
-  t.diagnostic(stdout.trim());
+  await running.catch(({ stderr }) => assert.fail(stderr));
 });

@@ -35,6 +35,7 @@ type Report = {
   problems?: string[];
   warnings: string[];
   collections: object;
+  not_proved: object[];
   secrets: Record<string, string>;
   shared: Record<string, string>;
 };
@@ -225,7 +226,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
     const write = writeEstate(world.api);
     const { pid } = await write.pillar({ tgt_type: 'root' }, 'stranger', 'not in the files');
-    const { code, text, collections, secrets, warnings } = await run(
+    const { code, text, collections, secrets, warnings, not_proved } = await run(
       'export',
       'cached=True',
       `skip=${RUNNING}`,
@@ -243,7 +244,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
         'm1.sls.04-nginx',
       ],
       ...['m1.sls.05-dmz', 'm1.sls.06-postgres.direct', 'm1.sls.07-postgres.imported'],
-      ...['m1.sls.08-postgres.included', 'm1.sls.09-postgres.late', 'm1.sls.10-postgres.server'],
+      ...['m1.sls.08-postgres.late', 'm1.sls.09-postgres.server', 'm1.sls.postgres.included'],
     ]);
     assert.deepEqual(Object.keys(secrets).sort(), [
       'direct',
@@ -254,7 +255,15 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       'users',
     ]);
     assert.ok(warnings.includes('in ext_pillar, put colonnade after: cmd_json'), text);
-    assert.doesNotMatch(text, /needs its own value/u);
+    assert.deepEqual(not_proved, [
+      {
+        file: 'postgres/included.sls',
+        env: 'base',
+        sls: 'postgres.included',
+        line: 2,
+        reason: 'uses pillar',
+      },
+    ]);
     assert.match(await stored('/collections'), /"items":\[\]/u);
   });
 

@@ -1,35 +1,35 @@
 """From rendered pillars to collections and rules; no Salt is needed."""
 
 import base64
+import fnmatch
 import importlib
+import itertools
 import json
 import pathlib
 import random
 import re
 import sys
+import types
 import unittest
 from unittest import mock
 
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import comparison, rules
-from colonnade_salt.lib.export.dimensions import survey_grains
-from colonnade_salt.lib.export.doubts import find_doubts
+from colonnade_salt.lib.export.cases import examples_of, survey_grains
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
-from colonnade_salt.lib.export.keys import covering
-from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
+from colonnade_salt.lib.export.layers import add_proof, find_layers
 from colonnade_salt.lib.export.naming import Names
 from colonnade_salt.lib.export.numbering import find_numbers, number
 from colonnade_salt.lib.export.plan import Plan
-from colonnade_salt.lib.export.proof import prove as prove_file
+from colonnade_salt.lib.export.proof import prove
 from colonnade_salt.lib.export.secrecy import Secrecy
 from colonnade_salt.lib.export.secret_fields import Pillar
 from colonnade_salt.lib.export.secret_guess import looks_secret
 from colonnade_salt.lib.export.shared_secrets import find_copies, share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
-from colonnade_salt.lib.export.tables import keys_beside, tables_in
-from colonnade_salt.lib.export.thresholds import numbers_in, values_around
+from colonnade_salt.lib.export.unproved import TemplateFails, Unproved
 from colonnade_salt.lib.export.upgraded import find_outdated
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
 from colonnade_salt.lib.export.wording import format_warnings, refusals_of
@@ -44,11 +44,18 @@ GRAINS = {
 SENT = ["os", "roles"]
 
 
-def plan_of(files, strategy="deep", minions=GRAINS, sent=SENT, numbers=(), name="x"):
-    """
-    The plan, the estate, the number of renderings that the proofs took, and the warnings.
+def use(**fields):
+    """What the syntax of a template shows about one grain."""
+    flags = dict.fromkeys(("is_ordered", "is_integer", "is_printed", "is_matched"), False)
+    return types.SimpleNamespace(**{"place": (None, 1), "values": [], "items": [], **flags, **fields})
 
-    ``files``: for each target, its members and a function from an id and grains to the value of ``name``.
+
+def plan_of(files, strategy="deep", minions=GRAINS, **uses):
+    """
+    The plan, the estate, and the number of renderings that the proofs took.
+
+    ``files``: for each target, its members and a function from an id and grains to the value of ``x``. ``uses`` has the
+    grains that the files read. Without any, the files are not proved.
     """
     estate, renderings = Estate(), []
     listed = [(("base", target, "compound"), [("base", f"f{at}")]) for at, target in enumerate(files)]
@@ -56,32 +63,36 @@ def plan_of(files, strategy="deep", minions=GRAINS, sent=SENT, numbers=(), name=
     for minion, grains in minions.items():
         values = {file: value(minion, grains) for file, (members, value) in by_file.items() if minion in members}
         result = {
-            "pillar": {name: text_of(merge_all(values.values(), strategy))} if values else {},
+            "pillar": {"x": text_of(merge_all(values.values(), strategy))} if values else {},
             "targets": [(target, [file], file in values) for target, [file] in listed],
-            "files": [(file, {name: text_of(value)}, []) for file, value in values.items()],
+            "files": [(file, {"x": text_of(value)}, []) for file, value in values.items()],
         }
-        estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "used": [], "notes": []})
+        estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "notes": []})
 
-    def prove(task):
-        def render(minion, grains):
-            renderings.append(minion)
-            if not task["file"]:
-                return {text_of(file): text_of([target]) for target, [file] in listed}, set()
+    def proof_of(value):
+        def render(grains, _):
+            renderings.append(grains)
             try:
-                return {name: text_of(by_file[task["file"]][1](minion, grains))}, {"id", *SENT, *sent}
-            except (KeyError, TypeError):
-                return None, {"id", *SENT, *sent}
+                return {"x": text_of(value(grains["id"], grains))}
+            except KeyError:
+                raise TemplateFails from None
 
-        return prove_file(render, task, survey_grains(list(minions.values()), sent), dict.fromkeys(numbers, True))
+        survey = survey_grains(list(minions.values()), list(uses))
+        return prove(render, lambda: {(name,): one for name, one in uses.items()}, survey, next(iter(minions.values())))
 
-    top_proof = prove(top_task(estate, sent))
-    layers = find_layers(estate, top_proof, {}, sent)
+    top = {text_of(file): text_of([target]) for target, [file] in listed}
+    layers = find_layers(estate, {"dimensions": [], "cells": [((), top)], "listings": []}, {}, SENT)
     for layer in layers:
-        layer.proof = prove(task_of(estate, layer, sent))
+        add_proof(layer, proof_of(by_file[layer.file][1]) if uses else {"doubt": (1, "why")}, estate, strategy)
     plan = Plan(estate, "m", strategy)
     plan.add_layers(layers)
-    warnings = format_warnings(find_doubts(estate, layers, top_proof, plan, sent, set()), is_brief=False)
-    return plan, estate, len(renderings), warnings
+    plan.add_merge_options()
+    return plan, estate, len(renderings)
+
+
+def given_by_rules(plan, minion, grains):
+    joined = (one for one in plan.collections.values() if one.rule and rules.holds(one.rule, minion, grains))
+    return filled(merge_all([one.pillars["x"] for one in joined if "x" in one.pillars], plan.strategy), minion, grains)
 
 
 def import_without_salt(module, *others):
@@ -94,7 +105,7 @@ def import_without_salt(module, *others):
 
 class Rules(unittest.TestCase):
     def members(self, text):
-        nodegroups = {"some": ["db1", "webx"], "loop": "N@loop", "globs": ["db1", "web*"]}
+        nodegroups = {"some": ["L@db1,webx"], "either": ["db1", "or", "web?"], "globs": ["db1", "web*"]}
         rule = rules.rule_of("compound", text, nodegroups, GRAINS.values())
         return " ".join(minion for minion, grains in GRAINS.items() if rules.holds(rule, minion, grains))
 
@@ -109,6 +120,9 @@ class Rules(unittest.TestCase):
             "web* and not G@roles:cache": "web22 webx",
             "not ( L@web1,webx or G@roles:db )": "web22",
             "N@some": "webx db1",
+            "N@either and webx": "webx db1",
+            "G@id:WEB[!x]*": "web1 web22",
+            "not G@rack:row:4*": "web22 webx db1",
             "* and not web?": "web22 db1",
             "not ( db* or not G@os:Ro* )": "web22",
         }.items():
@@ -118,17 +132,10 @@ class Rules(unittest.TestCase):
         self.assertTrue(rules.fits(rules.for_master("m", rules.rule_of("compound", "* and not db* or db1", {}, ()))))
 
     def test_no_rule_is_wider_than_its_target(self):
-        for text in (r"E@web\d+$", "E@a|b", "not G@a:1*", "S@192.0.2.0/24", "web[!1]", "N@loop", "N@globs", "web* and"):
+        invalid = ("web* and", "( web*", "not not web*", "N@unknown", "N@globs")
+        for text in (r"E@web\d+$", "E@a|b", "S@192.0.2.0/24", "web[!1]", "G@rack:row", "G|@os|a", "G@a:b:c", *invalid):
             with self.subTest(text), self.assertRaises(rules.NoRule):
                 self.members(text)
-
-    def test_a_lowercase_grain_value_that_no_minion_confirms_is_doubtful(self):
-        for text, doubtful in {
-            "not G@os:alma*": [("os", "alma*")],
-            "not G@os:debian and G@os:Alma and G@roles:queue and mail*": [],
-        }.items():
-            rule = rules.rule_of("compound", text, {}, GRAINS.values())
-            self.assertEqual(list(rules.doubtful_spellings(rule, GRAINS.values())), doubtful)
 
     def test_a_new_rule_omits_the_target_for_all_and_an_earlier_rule_stays(self):
         planned = rules.for_master("m", rules.rule_of("glob", "*", {}, ()), rules.one_of("minion_id", ["web"]))
@@ -140,7 +147,7 @@ class Rules(unittest.TestCase):
     def test_a_stored_rule_is_short_and_selects_the_same_minions(self):
         for text, conditions in {
             "not G@roles:app": 1,
-            "not P@roles:(app|db|queue)$": 1,
+            "not P@roles:(app|db|queue)$": 3,
             "not G@roles:a and not L@web1,web2,webx": 2,
         }.items():
             rule = rules.rule_of("compound", text, {}, GRAINS.values())
@@ -166,112 +173,103 @@ class Warnings(unittest.TestCase):
     def test_the_value_of_an_argument_can_be_copied(self):
         self.assertEqual(format_warnings({"add keep=": ["b", "a"]}, is_brief=True), ["add keep=a,b"])
 
-    def test_a_proved_comparison_needs_no_warning_but_a_computation_does(self):
-        def warnings(value, grain="mem_total"):
-            minions = {"a": {grain: 2048}, "b": {grain: 16384}}
-            files = {"*": (minions, lambda _, grains: value(grains[grain]))}
-            return [one for one in plan_of(files, "deep", minions, [grain], ["8000"])[3] if grain in one]
-
-        self.assertEqual(warnings(lambda mem: mem > 8000), [])
-        self.assertRegex(str(warnings(lambda mem: mem // 2)), "with a new value of the grain mem")
-        not_a_number = "if the grain size of a new minion is not a number or a dotted version, check: x"
-        self.assertEqual(warnings(lambda size: size > 8000, "size"), [not_a_number])
-
-    def test_the_id_is_blamed_only_for_the_keys_that_it_changes(self):
-        files = {"*": (GRAINS, lambda minion, grains: {"slot": len(minion), "repo": grains["os"]})}
-        warnings = str(plan_of(files, sent=[])[3])
-        self.assertRegex(warnings, "f0 reads the grain os [^']*: x:repo'")
-        self.assertRegex(warnings, "f0 reads the id [^']*: x:slot'")
-
-    def test_a_common_parent_stands_in_for_too_many_keys(self):
-        def value(minion, _):
-            return {"slot": len(minion), "same": 1, "many": {f"k{at}": len(minion) + at for at in range(40)}}
-
-        warnings = plan_of({"*": (GRAINS, value)})[3]
-        self.assertIn("f0 reads the id, so a new minion needs its own value for: x:many, x:slot", warnings)
-
-    def test_common_parents_cover_every_key(self):
-        dice = random.Random(1)
-        for most in range(40):
-            paths = {tuple(dice.choices("abc", k=dice.randint(2, 5))) for _ in range(30)}
-            found = covering(paths, most)
-            self.assertLessEqual(len(found), max(most, 3))
-            for path in paths:
-                self.assertEqual(sum(path[: len(one)] == one for one in found), 1)
-
     def test_long_lists_are_shortened_only_for_a_terminal(self):
         keys = [f"app:key{number:02}" for number in range(40)]
-        found = {"check": keys, "add": [f"sls.a ({', '.join(keys)})", "sls.b (b)"], "short": ["c (d)"], "none": []}
+        found = {"check": keys, "short": ["c"], "none": []}
         self.assertEqual(format_warnings(found, is_brief=False)[0], f"check: {', '.join(keys)}")
         *brief, hint = format_warnings(found, is_brief=True)
-        self.assertEqual(brief, [f"check: {', '.join(keys[:11])} and 29 more", "add: sls.a, sls.b", "short: c (d)"])
+        self.assertEqual(brief, [f"check: {', '.join(keys[:11])} and 29 more", "short: c"])
         self.assertIn("--out=json", hint)
         self.assertEqual(format_warnings({"short": ["a"]}, is_brief=True), ["short: a"])
 
 
+class Cases(unittest.TestCase):
+    def test_there_is_an_id_for_every_combination_of_globs_that_any_id_matches(self):
+        dice = random.Random(1)
+        ids = ["".join(chars) for length in range(1, 6) for chars in itertools.product("abc", repeat=length)]
+        for _ in range(30):
+            globs = ["".join(dice.choices("ab*?", k=dice.randint(1, 4))) for _ in range(3)]
+            found, wanted = (
+                [tuple(fnmatch.fnmatchcase(one, glob) for glob in globs) for one in some]
+                for some in (examples_of(globs), ids)
+            )
+            self.assertLessEqual(set(wanted), set(found), globs)
+            self.assertEqual(len(found), len(set(found)), globs)
+
+    def test_prefixes_that_exclude_each_other_do_not_multiply(self):
+        self.assertEqual(len(examples_of([f"role{number:02}*" for number in range(30)])), 31)
+
+    def test_too_many_cases_and_unfit_types_are_not_proved(self):
+        for reason, uses in {
+            "has more than 400 cases": {"os": use(values=list(map(str, range(400))))},
+            "the grain roles has several types": {"roles": use(items=["app"])},
+            "computes with the grain os": {"os": use(items=["Deb"])},
+            "no minion has the grain site yet": {"site": use(values=["ber"])},
+        }.items():
+            with self.assertRaisesRegex(Unproved, reason):
+                plan_of({"*": (GRAINS, lambda *_: 1)}, **uses)
+
+    def test_every_new_minion_gets_the_value_of_its_case(self):
+        dice, minions = random.Random(1), {"a": {"size": 4, "tags": ["a"], "site": "x"}}
+        uses = {"size": use(values=[3, 7], is_ordered=True), "tags": use(items=["a"]), "site": use(values=["x"])}
+        tests = [
+            lambda minion, _: minion.startswith("db"),
+            lambda minion, _: minion == "db1",
+            lambda _, grains: grains.get("size", 0) > 3,
+            lambda _, grains: grains.get("size") == 7,
+            lambda _, grains: "a" in grains.get("tags", []),
+            lambda _, grains: grains.get("site") == "x",
+        ]
+        for attempt in range(12):
+            parts = [(key, dice.sample(tests, 2), dice.choices([1, None, [2], {}, {"k": 3}], k=2)) for key in "abc"]
+
+            def value(*who, parts=parts):
+                return {key: some[test(*who)] for key, (is_set, test), some in parts if is_set(*who)}
+
+            strategy = ("whole", "deep", "deep_unique")[attempt % 3]
+            plan, *_ = plan_of(
+                {"*": (minions, value)}, strategy, minions, id=use(values=["db1"], items=["db*"]), **uses
+            )
+            for _ in range(30):
+                grains = {"size": dice.randint(-1, 9), "tags": dice.sample("ab", 1), "site": dice.choice("xy")}
+                who = dice.choice(["db1", "db2", "web"]), dict(dice.sample(list(grains.items()), dice.randint(1, 3)))
+                self.assertEqual(given_by_rules(plan, *who), value(*who), attempt)
+
+
 class Plans(unittest.TestCase):
     def test_a_target_without_a_rule_names_its_members(self):
-        plan, *_ = plan_of({"S@192.0.2.0/24": (["db1"], lambda *_: 1)})
+        plan, *_ = plan_of({"S@192.0.2.0/24": (["db1"], lambda *_: 1)}, os=use())
         self.assertEqual((plan.collections["m.sls.f0"].rule, plan.named("db1")), (None, ["m.sls.f0"]))
 
     def test_a_variant_without_a_rule_names_only_its_own_members(self):
-        plan, *_ = plan_of({"S@192.0.2.0/24": (GRAINS, lambda _, grains: grains["os"] == "Rocky")})
+        files = {"S@192.0.2.0/24": (GRAINS, lambda _, grains: grains["os"] == "Rocky")}
+        plan, *_ = plan_of(files, os=use(values=["Rocky"]))
         self.assertEqual([plan.named("db1"), plan.named("web1")], [["m.sls.f0.os-rocky"], ["m.sls.f0.os-not-rocky"]])
 
-    def test_the_next_member_never_gets_what_is_computed_from_the_id(self):
-        plan, *_ = plan_of({"db*": (["db1"], lambda minion, _: {"slot": len(minion), "db1": "of db1"})})
-        self.assertEqual(plan.collections["m.sls.01-f0"].pillars, {"x": {"slot": None, "db1": "of db1"}})
-        self.assertEqual((plan.own["db1"], list(plan.gaps.values())), ({"x": {"slot": 3}}, [{("slot",)}]))
+    def test_the_only_member_of_an_unproved_file_keeps_what_contains_its_id(self):
+        plan, *_ = plan_of({"db*": (["db1"], lambda minion, _: {"name": f"of {minion}", "peer": "db12"})})
+        self.assertEqual(plan.collections["m.sls.f0"].pillars, {"x": {"name": None, "peer": "db12"}})
+        self.assertEqual((plan.own["db1"], given_by_rules(plan, "db2", {})), ({"x": {"name": "of db1"}}, None))
 
-    def test_a_role_that_a_file_reads_divides_its_collection(self):
-        plan, *_ = plan_of({"*": (GRAINS, lambda _, grains: "app" in grains.get("roles", []))})
-        self.assertEqual(list(plan.collections), ["m.sls.01-f0", "m.sls.01-f0.roles-app"])
-
-    def test_a_grain_reference_never_reaches_a_minion_that_works_without_the_grain_or_controls_salt(self):
-        def refers(value, name="x"):
-            plan, *_ = plan_of({"*": (GRAINS, lambda _, grains: value(grains))}, name=name)
-            return "colonnade:grains:os" in text_of([one.pillars for one in plan.collections.values()])
-
-        self.assertTrue(refers(lambda grains: f"{grains['os']}-lb"))
-        self.assertFalse(refers(lambda grains: f"{grains.get('os')}-lb"))
-        self.assertFalse(refers(lambda grains: f"{grains['os']}-lb", name="master"))
-
+    def test_a_grain_reference_reaches_only_minions_that_have_the_grain(self):
         minions = {"a": {"site": "ams"}, "b": {"site": "fra"}}
-        files = {"*": (minions, lambda _, grains: f"{grains.get('site', 'none')}.example")}
-        plan, _, _, warnings = plan_of(files, "deep", minions, ["site"])
-        referring = {"!text": "${colonnade:grains:site}.example"}
-        values = {key: one.pillars["x"] for key, one in plan.collections.items()}
-        self.assertEqual(values, {"m.sls.01-f0": "none.example", "m.sls.01-f0.has-site": referring})
-        self.assertNotIn("site", str(warnings))
-
-    def test_a_file_that_no_minion_gets_is_proved_for_the_grains_of_its_target(self):
-        minions = {"web1": {"site": "south", "tier": 1, "canary": False}}
-        for target, new in {
-            "web* and G@site:north": {"site": "north"},
-            "P@site:(south|north)$": {"site": "north"},
-            "G@site:South": {"site": "South"},
-            "G@site:nor*": {"site": "north"},
-            "G@tier:2": {"tier": 2},
-            "G@canary:true": {"canary": True},
-        }.items():
-            with self.subTest(target):
-                [(grain, value)], grains = new.items(), {**minions["web1"], **new}
-                members = ["web1"] * ("south" in target.lower())
-                files = {target: (members, lambda _, grains, grain=grain: f"at-{grains[grain]}")}
-                plan, *_ = plan_of(files, minions=minions, sent=list(grains))
-                joined = (one for one in plan.collections.values() if rules.holds(one.rule, "web2", grains))
-                given = merge_all([one.pillars["x"] for one in joined if "x" in one.pillars], "deep")
-                self.assertEqual(filled(given, "web2", grains), f"at-{value}")
+        for value, without in (
+            (lambda grains: grains.get("site", "hq"), "hq-lb"),
+            (lambda grains: grains["site"], None),
+        ):
+            files = {"*": (minions, lambda _, grains, value=value: f"{value(grains)!s}-lb")}
+            plan, *_ = plan_of(files, minions=minions, site=use(is_printed=True))
+            self.assertEqual([given_by_rules(plan, "c", one) for one in ({"site": "ber"}, {})], ["ber-lb", without])
 
     def test_more_files_than_a_minion_can_have_collections_share_some(self):
-        plan, *_ = plan_of({"*" + " " * at: (GRAINS, lambda *_, at=at: {str(at): at}) for at in range(70)})
+        plan, *_ = plan_of({"*" + " " * at: (GRAINS, lambda *_, at=at: {str(at): at}) for at in range(70)}, os=use())
         self.assertLess(len(plan.collections), 64)
         self.assertEqual(plan.own["db1"], {})
 
-    def test_more_minions_of_the_same_shapes_need_no_more_proofs(self):
+    def test_more_minions_need_no_more_renderings(self):
         def renderings(copies):
             minions = {f"{minion}-{at}": grains for minion, grains in GRAINS.items() for at in range(copies)}
-            return plan_of({"*": (minions, lambda minion, grains: [minion, grains["os"]])}, minions=minions)[2]
+            return plan_of({"*": (minions, lambda minion, _: str(minion))}, minions=minions, id=use(is_printed=True))[2]
 
         self.assertEqual(renderings(50), renderings(1))
 
@@ -299,19 +297,10 @@ class Plans(unittest.TestCase):
             for minion, pillar in estate.pillars.items():
                 ruled = [one.id for one in plan.collections.values() if one.rule and minion in one.members]
                 scopes = [*(plan.collections[one].pillars for one in ruled + plan.named(minion)), plan.own[minion]]
-                options = merge_all([{"x": "whole"}, *(one.get("colonnade_merge", {}) for one in scopes)], "deep")
+                options = merge_all([{"x": plan.strategy}, *(one.get("colonnade_merge", {}) for one in scopes)], "deep")
                 given = [one["x"] for one in scopes if "x" in one]
                 got = text_of(filled(merge_all(given, options["x"]), minion, GRAINS[minion])) if given else None
                 self.assertEqual(got, pillar.get("x"), attempt)
-
-    def test_the_numbers_of_a_template_are_tried_in_the_form_of_the_grain(self):
-        numbers = numbers_in("port: 80\n{% set old = 9 %}{{ 'a' if grains.osrelease >= '22.04' else 'b' }}", False)
-        self.assertEqual(values_around(numbers, "20.04"), ["22.03", "22.04", "22.05", "8.0", "9.0", "10.0"])
-        self.assertEqual(values_around(numbers, 20), [21, 22, 23, 8, 9, 10])
-
-    def test_the_keys_beside_a_known_value_are_tried(self):
-        text = "a: {'Arch': 1}\n{% set m = {'Debian': {'pkg': '}'}, 'Red Hat': {'pkg': 'b'}, 'default': {}} %}"
-        self.assertEqual(keys_beside(tables_in(text, False), ['"Debian"']), {'"Red Hat"'})
 
     def test_ids_end_with_whole_words_and_earlier_ids_stay(self):
         labels = ["mem_total-not-128000-1970-3900-64000-7900", "site-amsterdam-barcelona-copenhagen-dublin"]
@@ -533,11 +522,13 @@ class Errors(unittest.TestCase):
 
             return preview
 
-        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)})
+        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)}, "whole", os=use())
         [problem] = find_outdated(plan, {}, refusing('"not"'))
         self.assertRegex(problem, "^this tree needs rules with not.*Upgrade.*1 process of an earlier release$")
         self.assertEqual(find_outdated(plan, {}, refusing("collection")), [])
-        self.assertEqual(find_outdated(plan_of({"db*": (["db1"], lambda *_: 1)})[0], {}, refusing('"not"')), [])
+        self.assertEqual(find_outdated(plan, {}, refusing('"like"')), [])
+        [problem] = find_outdated(plan_of({"db*": (["db1"], lambda *_: 1)})[0], {}, refusing('"like"'))
+        self.assertRegex(problem, "^this tree needs a default merge strategy, which")
 
 
 class Numbers(unittest.TestCase):

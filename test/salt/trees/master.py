@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -30,10 +31,10 @@ render.run_worker = lambda order: (json.loads(json.dumps(one)) for one in worker
 
 
 class Master:
-    def __init__(self, settings, files, minions, roots=None, repositories=None, **config):
+    def __init__(self, settings, files, minions, roots=None, repositories=None, sent=("area",), **config):
         """``roots`` maps environments to folders, and ``repositories`` maps folders to environments."""
         self._settings, self._token = settings, pathlib.Path(settings["token_file"]).read_text().strip()
-        inventories = {"inventory_grains": ["area"], "inventory_token_file": settings["token_file"]}
+        inventories = {"inventory_grains": list(sent), "inventory_token_file": settings["token_file"]}
         self._options = {**settings["masters"].pop(), **inventories}
         self.id = self._options["master"]
         self.folder = pathlib.Path(settings["folder"], self.id)
@@ -105,6 +106,16 @@ class Master:
     def minions(self) -> list[dict]:
         return list(list_all(self._options, self._token, f"/masters/{self.id}/minions"))
 
+    def memberships(self, minion: str) -> list[str]:
+        return self.call("GET", f"/masters/{self.id}/minions/{minion}")["collections"]
+
+    def state(self) -> tuple:
+        """Return the rules, the memberships, and the pillars without the digests of their secrets."""
+        pillars = {place: one.get("outline", one.get("value")) for place, one in self.stored().items()}
+        pillars = {place: re.sub(r'"!sealed": "\w+"', "", json.dumps(one)) for place, one in pillars.items()}
+        rules = {one["id"]: one.get("rule") for one in self.collections()}
+        return rules, [(one["collections"], one["rule_collections"]) for one in self.minions()], pillars
+
     def stored(self):
         """Return this master's pillars that apply to any minion, by scope and name."""
         minions = self.minions()
@@ -120,12 +131,23 @@ class Master:
         """Register a new minion, and return its pillar from Colonnade."""
         named = {"collections": [f"{self.id}.{one}" for one in collections]}
         self.call("PUT", f"/masters/{self.id}/minions/{minion}", named, headers={"If-None-Match": "*"})
-        send_inventory(self._options, minion, facts_of(grains, self._options))
+        send_inventory(self._options, minion, facts_of(with_names(minion, grains), self._options))
+        return self.pillar_of(minion)
+
+    def pillar_of(self, minion):
         return move._bridge(self.opts)({"id": minion, "pillarenv": None})
 
-    def from_files(self, minion, grains, pillarenv=None):
-        grains = with_names(minion, grains)
-        return salt.pillar.Pillar(dict(self.opts), grains, minion, None, pillarenv=pillarenv).compile_pillar()
+    def from_files(self, minion, grains, pillarenv=None, emptied=()):
+        """Return the pillar that Salt gives while some files are empty."""
+        grains, texts = (
+            with_names(minion, grains),
+            {one: (self.folder / "pillars" / one).read_text() for one in emptied},
+        )
+        self.write(dict.fromkeys(texts, ""))
+        try:
+            return salt.pillar.Pillar(dict(self.opts), grains, minion, None, pillarenv=pillarenv).compile_pillar()
+        finally:
+            self.write(texts)
 
 
 def with_names(minion, grains):

@@ -5,25 +5,40 @@ import getpass
 import json
 import logging
 import pathlib
-import random
-import re
 import subprocess
 import sys
 import time
 import unittest
+from unittest import mock
 
 import colonnade_salt
-import generate
 import psutil
-from colonnade_salt.lib.export.values import leaves
+import salt.output
 from colonnade_salt.lib.fleet import send_inventories
 from master import Master
 
 SETTINGS = json.load(sys.stdin)
 NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
-# As the last element of a warned path, this excuses only a difference in key order.
-ORDER = object()
+# A file's text, and how its line in the preview ends. Each of them would mislead an export that only tries minions out.
+UNPROVED = {
+    "product": ("a1: {{ grains.mem_total > 16 * 1024 }}", "1: computes with the grain mem_total"),
+    "fraction": ("a2: 1\na3: {{ grains.osrelease | float >= 12.5 }}", "2: computes with the grain osrelease"),
+    "options": ("a4: {{ opts.id == 'dmz1' }}", "1: uses opts"),
+    "prefix": ("a5: {{ grains.area.startswith('us-') }}", "1: computes with the grain area"),
+    "unsent": ("a6: {{ grains.host == 'dmz1' }}", "1: needs host in inventory_grains"),
+    "call": ("a7: {{ salt['random.hash']('a') }}", "1: calls random.hash"),
+    "python": ("#!py\ndef run(): return {'a8': 1}", "1: uses the renderer py"),
+    "twice": ("{% set a = 'a' %}{% set a = grains.area %}a9: {{ a }}", "1: computes with the grain area"),
+    "macro": ("{% macro m() %}{{ grains.id }}{% endmacro %}b1: {{ m() | length }}", "1: builds other text from the id"),
+    "key": ("b2: {{ '{' }}{{ grains.id }}: 1}", "1: prints the id in a key"),
+    "version": ("b3: {{ grains.osrelease }}", "1: prints a grain where YAML converts it"),
+    "importing": (
+        "b4: 1\n{% if grains.area == 'west' %}{% import_yaml 'map.yaml' as map %}{% endif %}",
+        "2: uses the filter random in map.yaml:1",
+    ),
+    "including": ("include: [subnet]", "1: includes the unproved subnet"),
+}
 
 
 def differences(given, wanted, path=()):
@@ -42,38 +57,8 @@ def differences(given, wanted, path=()):
         yield (*path, "*")
 
 
-def warned_paths(warnings, grains):
-    """Yield the paths that the warnings name for a minion with these grains."""
-    for warning in warnings:
-        reason, _, subjects = warning.rpartition(": ")
-        if "add keep=" in warning:
-            subjects = warning.rpartition("=")[2].replace(",", ", ")
-        if reason.startswith("whenever you change"):
-            continue
-        if unknown := re.match(r"if the grain (\w+) of a new minion is not one of (.*), check", reason):
-            if str(grains[unknown[1]]) in unknown[2].split(", "):
-                continue
-        if unusual := re.match(r"if the grain (\w+) of a new minion is (a string that|not a number)", reason):
-            is_number = re.fullmatch(r"[\d.]+", str(grains.get(unusual[1])))
-            if bool(is_number) != (unusual[2] == "a string that"):
-                continue
-        # No new minion in these tests has an ID that a template mentions.
-        if reason.startswith("if a new minion has the id"):
-            continue
-        if reason.endswith("keys in a different order in"):
-            yield from ([name, ORDER] for name in subjects.split(", "))
-            continue
-        if "(" in subjects:
-            subjects = ", ".join(re.findall(r"\((.*?)\)", subjects))
-        yield from (subject.split(":") for subject in subjects.split(", "))
-
-
-def is_warned(path, warned):
-    """A warning about one key excuses only that key and its position among the others."""
-    if path[-1] == "*" and [path[0], ORDER] in warned:
-        return True
-    above = (one for one in warned if len(one) <= len(path))
-    return any(all("*" in pair or pair[0] == pair[1] for pair in zip(path, one, strict=False)) for one in above)
+def unproved_of(report):
+    return {one["file"]: f"{one['line']}: {one['reason']}" for one in report["not_proved"]}
 
 
 class Trees(unittest.TestCase):
@@ -81,60 +66,123 @@ class Trees(unittest.TestCase):
 
     def moved(self, master, **arguments):
         report = master.export(**arguments)
-        self.assertRegex(report["summary"], "^Imported. All", report)
+        self.assertRegex(report["summary"], "^Imported. (All|The minion)", report)
         return report
 
     def assert_as_files(self, master, minion, grains, collections=(), but=()):
         found = differences(master.add(minion, grains, collections), master.from_files(minion, grains))
         self.assertCountEqual([":".join(path) for path in found], but)
 
-    def test_a_new_minion_gets_what_the_files_give_or_the_export_has_named_the_key(self):
-        values = unwarned = missed = 0
-        for number in range(SETTINGS["trees"]):
-            dice = random.Random(f"{SETTINGS['seed']} {number}")
-            minions = dict(generate.minion(dice, at) for at in range(1, 5))
-            new = dict(generate.minion(dice, at, is_new=True) for at in (7, 8, 19, 20, 321, 322))
-            files, sources, pillarenv = generate.placed(generate.tree(dice, [*minions, *new]), number)
-            config = {"nodegroups": generate.NODEGROUPS, "pillar_merge_lists": number % 3 == 2}
-            with self.subTest(number):
-                master = Master(SETTINGS, files, minions, **sources, **config)
-                warnings = self.moved(master, pillarenv=pillarenv)["warnings"]
-                for minion, grains in new.items():
-                    wanted = master.from_files(minion, grains, pillarenv.strip("*") or None)
-                    warned = list(warned_paths(warnings, grains))
-                    found = list(differences(master.add(minion, grains), wanted))
-                    wrong = [one for one in found if not is_warned(one, warned)]
-                    tree = "".join(f"# {name}\n{text}" for name, text in files.items())
-                    self.assertEqual(wrong, [], f"{minion} {grains}\n{minions}\n{tree}" + "\n".join(warnings))
-                    paths = [path for path, _ in leaves(wanted, ())]
-                    values += len(paths)
-                    unwarned += sum(not is_warned(path, warned) for path in paths)
-                    missed += sum(is_warned(path, [one for one in found if one[-1] != "*"]) for path in paths)
-        print(f"warnings name {values - unwarned} of the {values} values of new minions, and {missed} really differ")
-        self.assertGreater(unwarned, values / 8, "an export that warns of everything proves nothing")
+    def assert_guarantee(self, master, report, minion, grains):
+        wanted = master.from_files(minion, grains, emptied=unproved_of(report))
+        self.assertEqual(*(json.dumps(one, sort_keys=True) for one in (master.add(minion, grains), wanted)))
+
+    def test_each_file_that_is_not_understood_is_listed_in_a_short_preview_and_gets_no_rule(self):
+        files = {f"{name}.sls": text for name, (text, _) in UNPROVED.items()}
+        files.update({f"plain{number}.sls": f"plain{number}: 1" for number in range(26)})
+        top = {"base": {"*": [name.removesuffix(".sls") for name in files], "S@192.0.2.0/24": ["subnet"]}}
+        files.update({"top.sls": json.dumps(top), "subnet.sls": "b5: 1", "map.yaml": "{{ [1, 2] | random }}"})
+        grains = {**NORTH, "mem_total": 4000, "osrelease": "12", "ipv4": []}
+        master = Master(SETTINGS, files, {"web1": grains}, sent=["area", "mem_total"])
+        with mock.patch.object(sys.stdout, "isatty", return_value=True):
+            report = self.moved(master)
+        lines = [f"{name}.sls:{why}" for name, (_, why) in UNPROVED.items()]
+        self.assertEqual(report["not_proved"], [*lines, "subnet.sls:1: no rule fits its target"])
+        self.assertLess(len(salt.output.out_format(report, "nested", {**master.opts, "color": False}).split()), 300)
+        self.assertIn(f"colonnade minion add {master.id} NEW --like EXISTING", report["new_hosts"])
+        self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(26)})
+        self.assertEqual(master.call("GET", f"/collections/{master.id}.sls.options")["name"], "options (not proved)")
+
+    def test_tests_of_the_id_and_grain_targets_become_exact_rules(self):
+        top = """
+base:
+  '*':
+    - backup
+{% if not grains.id.startswith('dmz') %}
+    - ldap
+{% endif %}
+  'G@area:BER': [berlin]
+  'not G@area:BER': [elsewhere]
+  'G@id:*-DEV': [dev]
+  'N@either and db*': [grouped]
+"""
+        backup = """
+backup:
+  at: {{ 'noon' if salt['match.glob']('db[12]*') else 'dusk' if grains.id.endswith('.lab[') else 'night' }}
+{% if 'dmz' not in grains.id %}
+  password: Xk29fjq0Pw8sLm3Z
+{% endif %}
+"""
+        files = {name + ".sls": f"{name}: 1" for name in ("berlin", "elsewhere", "dev", "grouped")}
+        files.update({"top.sls": top, "backup.sls": backup, "ldap.sls": "ldap: {bind_password: Yq81mmZ0Lk2jd8Aa}"})
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH}, nodegroups={"either": "web* or *1"})
+        self.assertEqual(self.moved(master)["not_proved"], [])
+        self.assertEqual(master.add("dmz1", {**NORTH, "area": "Ber"}), {"backup": {"at": "night"}, "berlin": 1})
+        for minion in ("DMZ1", "db2-dmz-dev", "web3.labx"):
+            self.assert_as_files(master, minion, SOUTH)
+
+        self.assertEqual(master.stored()["00-merge", "colonnade_merge"]["value"], {"*": {"default": "deep"}})
+        shared = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.04-elsewhere", "value": {"gzip": True}}
+        own = {"tgt_type": "minion", "master": master.id, "minion_id": "web1", "value": {"port": 81}}
+        for pillar in (shared, own):
+            master.call("POST", "/pillars", {**pillar, "name": "nginx"})
+        self.assertEqual(master.pillar_of("web1")["nginx"], {"gzip": True, "port": 81})
+
+    def test_files_that_salt_may_combine_differently_are_listed(self):
+        files = {
+            "top.sls": "base: {'*': [common, anchor, secret], 'web*': [a, b, again, extending, late], 'db*': [b, a]}",
+            "common.sls": "motd: hello",
+            "a.sls": "winner: a\nmotd: bye",
+            "b.sls": "winner: b",
+            "again.sls": "include: [common]",
+            "anchor.sls": "one: &shared {a: 1}\ntwo: *shared",
+            "extending.sls": "one: {a: 2}",
+            "secret.sls": "db: {password: Xk29fjq0Pw8sLm3Z}",
+            "late.sls": "{% if opts.id == 'web7' %}include: [override]{% endif %}",
+            "override.sls": "db: {password: null}",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH})
+        report = self.moved(master)
+        reasons = {
+            "secret.sls": "1: has secrets that the unproved late may override",
+            "b.sls": "1: may be merged before or after a",
+            "again.sls": "1: includes common a second time",
+            "extending.sls": "1: extends a YAML anchor of anchor",
+            "late.sls": "1: uses opts",
+        }
+        self.assertEqual(unproved_of(report), reasons)
+        self.assert_guarantee(master, report, "web7", NORTH)
+        with (master.folder / "master").open("r+") as file:
+            config = {**json.load(file), "pillar_source_merging_strategy": "aggregate"}
+            file.seek(0)
+            json.dump(config, file)
+        master.opts["pillar_source_merging_strategy"] = "aggregate"
+        report = master.export(apply=False)
+        self.assertEqual(unproved_of(report), {"top.sls": "1: the master merges with the strategy aggregate"})
 
     def test_a_value_follows_the_grain_or_the_name_that_its_file_reads(self):
         common = """
+{% from 'map.jinja' import virtual, gateways %}
 place: {{ grains['area'] }}
-{% if grains['virtual'] == 'physical' %}
+{% if virtual == 'physical' %}
 disk_checks: true
-{% elif salt['match.grain']('area:north') and grains['virtual'] == 'xen' %}
+{% elif salt['grains.get']('area') in ['north', 'west'] and virtual == 'xen' %}
 tools: xen
 {% endif %}
-node: {name: {{ grains.id }}, url: 'https://{{ grains.host }}/${path}', workers: {{ grains.cpus }}}
-login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
+gateway: {{ gateways.get(grains.area, 'none') }}
+node: {name: {{ grains.id }}, url: 'https://{{ grains.host }}/${path}'}
 """
         files = {
-            "top.sls": "base: {'*': [common], 'mail*': [mail], 'dns*': [dns], jump: [jump], salt_master: [own], "
+            "top.sls": "base: {'*': [common], 'mail*': [mail], jump: [jump], salt_master: [own], "
             "'web* and G@area:west': [west]}",
+            "map.jinja": "{% set virtual = grains.virtual %}{% set gateways = {'north': 1, 'west': 2} %}",
             "west.sls": "alias: {{ grains.host }}.{{ grains.area }}.{{ grains.virtual }}",
             "common.sls": common,
-            "mail.sls": "firewall: {mail_in: {port: 25}}\nslot: {{ opts['id'] | length }}",
-            "dns.sls": "#!py\ndef run(): return {'zone': __grains__['area'] == 'north'}",
-            "jump.sls": "tunnel: {{ grains.area }}",
+            "mail.sls": "include: [common]\nfirewall: {mail_in: {port: 25}}",
+            "jump.sls": "tunnel: {{ opts.id }}",
             "own.sls": "orchestrate: true",
         }
-        master = Master(SETTINGS, files, {"mail.example": NORTH, "a1": NORTH, "b1": SOUTH})
+        master = Master(SETTINGS, files, {"mail.example": NORTH, "a1": NORTH, "b1": SOUTH}, sent=["area", "host"])
         # With these grains, the pillar for the master's own ID fails to render, which must not stop the export.
         master.opts["grains"] = {"os": "Debian"}
         self.assertRegex(master.export(keep="*")["problems"][0], "^the files give no minion a pillar")
@@ -143,46 +191,30 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
         master.write(files)
         (master.folder / "hosts").write_text(json.dumps({"jump": {**SOUTH, "host": "jump"}}))
         master.opts["grains"] = {**SOUTH, "host": "salt_master"}
-        warnings = self.moved(master, hosts=master.folder / "hosts")["warnings"]
-        own = "so a new minion needs its own value for"
-        for warning in (
-            f"common reads the id, {own}: login:password",
-            f"common reads the grain cpus (inventory_grains lacks cpus), {own}: node:workers",
-            f"mail reads the id, {own}: slot",
-        ):
-            self.assertIn(warning, warnings)
-        gaps = ["login:password", "node:workers"]
-        self.assert_as_files(master, "dns2.example", {**SOUTH, "virtual": "physical"}, but=gaps)
-        self.assert_as_files(master, "mail3.example", {**NORTH, "virtual": "xen"}, but=[*gaps, "slot"])
-        self.assert_as_files(master, "web4.example", {**NORTH, "area": "west", "virtual": "xen"}, but=gaps)
+        self.assertEqual(self.moved(master, hosts=master.folder / "hosts")["not_proved"], [])
+        self.assert_as_files(master, "dns2.example", {**SOUTH, "virtual": "physical"})
+        self.assert_as_files(master, "mail3.example", {**NORTH, "virtual": "xen"})
+        self.assert_as_files(master, "web4.example", {**NORTH, "area": "west", "virtual": "xen"})
         stored = master.stored()
-        node = {"name": {"!ref": "colonnade:minion"}, "url": {"!text": "https://${colonnade:host}/$${path}"}}
-        self.assertEqual(stored["sls.01-common", "node"]["outline"], {**node, "workers": None})
+        node = {"name": {"!ref": "colonnade:minion"}, "url": {"!text": "https://${colonnade:grains:host}/$${path}"}}
+        self.assertEqual(stored["sls.01-common", "node"]["outline"], node)
+        self.assertNotIn(("sls.02-mail", "node"), stored)
         self.assertLessEqual({("jump", "tunnel"), ("salt_master", "orchestrate")}, stored.keys())
 
     def test_a_secret_stays_secret_and_with_its_host(self):
         files = {
-            "top.sls": "base: {'*': [app], 'db*': [area, serial, copied, part, disk]}",
+            "top.sls": "base: {'*': [app], 'db*': [area, serial, copied]}",
             "area.sls": "vpn: {{ {'north': 'of-north', 'south': 'of-south'}[grains.area] }}",
             "serial.sls": "luks: {{ {'s-db': 'of-db1', 's-new': 'of-db2'}[grains.serial] }}",
             "copied.sls": "tag: {{ grains.copy().serial }}\nlabel: {{ dict(grains).serial }}",
-            "part.sls": "site: {{ grains.serial[0] }}\nsmall: {{ grains.cpus < 64 }}",
-            "disk.sls": "disk: {{ {'s-db': 'ssd', 's-web': 'ssd'}[grains.serial] }}",
             "app.sls": "app: {password: long-enough-one, run: -plong-enough-one {{ grains.id | upper }}, pin: PIN}",
         }
         by_id = {"app.sls": files["app.sls"].replace("PIN", "x{{ grains.id | length }}")}
         minions = {"db1": {**NORTH, "serial": "s-db"}, "web1": {**NORTH, "serial": "s-web"}}
         master = Master(SETTINGS, {**files, **by_id}, minions)
-        warnings = self.moved(master)["warnings"]
-        self.assertEqual(master.add("db2", {**SOUTH, "area": "east", "serial": "s-new"}).keys(), {"app", "disk"})
-        self.assertEqual(master.add("db3", SOUTH)["vpn"], "of-south")
-        for warning in (
-            "if the grain area of a new minion is not one of north, south, check: vpn",
-            "serial reads the grain serial (inventory_grains lacks serial), so a new minion needs its own value for: "
-            "luks",
-            "disk fails for a made-up value of the grain serial, so for a new minion check: disk",
-        ):
-            self.assertIn(warning, warnings)
+        self.assertEqual(unproved_of(self.moved(master)).keys(), {"app.sls", "serial.sls", "copied.sls"})
+        self.assertEqual(master.add("db2", {**SOUTH, "area": "east", "serial": "s-new"}), {})
+        self.assertEqual(master.add("db3", SOUTH), {"vpn": "of-south"})
         own = master.stored()["db1", "app"]
         self.assertEqual(list(own["outline"]["run"]), ["!sealed"])
 
@@ -193,28 +225,8 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
         master.write({"app.sls": files["app.sls"].replace("PIN", "x3")})
         self.assertIn("luks is only in Colonnade", str(master.export(replace_secrets=True, restructure=True)))
         stored = master.stored()
-        self.assertEqual(list(stored["sls.01-app", "app"]["outline"]["pin"]), ["!sealed"])
+        self.assertEqual(list(stored["sls.app", "app"]["outline"]["pin"]), ["!sealed"])
         self.assertEqual(stored["web1", "luks"]["value"], "mine")
-
-    def test_no_rule_gives_secrets_that_only_render_for_known_minions(self):
-        host = "{% import_yaml 'hosts/' ~ grains.id ~ '.yaml' as host %}"
-        files = {
-            "top.sls": "base: {'*': [motd, db, vpn]}",
-            "motd.sls": host + "motd: hello",
-            "db.sls": host + "db: {password: of-{{ grains.area }}}",
-            "vpn.sls": "vpn: {psk: for-all}",
-            **{f"hosts/{minion}.yaml": "a: 1" for minion in ("web1", "web2")},
-        }
-        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
-        advice = "for a made-up minion, so you must add new minions to"
-        self.assertIn(f"these files hold secrets and fail {advice}: sls.db (db)", self.moved(master)["warnings"])
-        self.assertEqual(master.add("web3", SOUTH).keys(), {"motd", "vpn"})
-
-        top = "base: {'*': [motd, db, vpn {% if grains.area == 'north' %}, north {% endif %}]}"
-        master.write({"top.sls": host + top, "north.sls": "north: {token: only-here}"})
-        warnings = self.moved(master, replace_secrets=True)["warnings"]
-        self.assertIn(f"these files hold secrets and the top file fails {advice}: sls.north (north)", warnings)
-        self.assertEqual(master.add("web4", SOUTH).keys(), {"motd", "vpn"})
 
     def test_roles_that_the_top_file_lists_for_each_host_are_collections(self):
         top = """
@@ -236,33 +248,32 @@ base:
             **{f"hosts/{host}.sls": f"roles: {some}" for host, some in roles.items()},
         }
         master = Master(SETTINGS, files, dict.fromkeys(roles, NORTH))
-        warnings = self.moved(master)["warnings"]
-        advice = "the top file lists a file for each minion, so you must add new minions to"
-        self.assertIn(f"{advice}: sls.role.mail (postfix), sls.role.web (nginx)", warnings)
-        self.assertIn("the top file fails for a made-up id, so check that new minions may join", str(warnings))
+        self.assertEqual(unproved_of(self.moved(master)), {"top.sls": "2: computes with the id"})
         stored = master.stored()
-        shared = [("sls.01-common", "ssh"), ("sls.role.mail", "postfix"), ("sls.role.web", "nginx")]
-        rest = [("order.ssh.mail", "ssh"), ("00-merge", "colonnade_merge"), *((host, "roles") for host in roles)]
-        self.assertEqual(stored.keys(), {*shared, *rest, ("mail", "ssh")})
-        self.assertEqual(stored["mail", "ssh"]["value"], {"relay": True})
+        self.assertEqual(stored["sls.role.web", "nginx"]["outline"], {"name": {"!ref": "colonnade:minion"}})
+        self.assertLessEqual({("sls.role.mail", "postfix"), *((host, "roles") for host in roles)}, stored.keys())
+        self.assertEqual(master.add("dmz1", NORTH), {})
         master.write({"hosts/web3.sls": "roles: [web]"})
-        self.assert_as_files(master, "web3", NORTH, ["sls.role.web"], but=["roles"])
+        like = [one.removeprefix(f"{master.id}.") for one in master.memberships("web1")]
+        self.assert_as_files(master, "web3", NORTH, like, but=["roles"])
 
         master.call("POST", "/collections", {"id": f"{master.id}.mine", "name": "Mine"})
-        named = {"collections": [f"{master.id}.{one}" for one in ("sls.role.mail", "sls.role.web", "mine")]}
-        master.call("PUT", f"/masters/{master.id}/minions/mail", named, headers={"If-Match": "*"})
+        named = [*master.memberships("mail"), f"{master.id}.mine"]
+        master.call("PUT", f"/masters/{master.id}/minions/mail", {"collections": named}, headers={"If-Match": "*"})
+        rule = {"all": [{"field": "master", "op": "eq", "value": master.id}, {"field": "hostname", "op": "exists"}]}
+        record = {"kind": "collection", "id": f"{master.id}.sls.role.web", "name": "Web", "rule": rule}
+        master.call("POST", "/import", json.dumps(record).encode(), headers={"Content-Type": "application/x-ndjson"})
         master.write({"hosts/mail.sls": "roles: [mail]"})
         self.moved(master)
-        del named["collections"][1]
-        self.assertEqual(master.call("GET", f"/masters/{master.id}/minions/mail")["collections"], named["collections"])
+        self.assertEqual(master.memberships("mail"), [one for one in named if one != record["id"]])
+        self.assertEqual(master.call("GET", f"/collections/{record['id']}")["rule"], rule)
+        self.assertIn(record["id"], master.memberships("web1"))
 
-        by_hand = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.01-common", "name": "dsn", "value": 1}
+        by_hand = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.role.mail", "name": "dsn", "value": 1}
         master.call("POST", "/pillars", by_hand)
-        master.write({"top.sls": top.replace("[common]", "[first, common]"), "first.sls": "first: 1"})
         self.assertIn("dsn is only in Colonnade", str(master.export()))
-        self.assertEqual(master.add("web4", NORTH).keys(), {"first", "ssh", "dsn"})
-        master.write({"top.sls": top.replace("[common]", "[first]")})
-        self.assertRegex(master.export()["problems"][0], "^minions would lose dsn in .*sls.01-common")
+        master.write({"hosts/mail.sls": "roles: []"})
+        self.assertRegex(master.export()["problems"][0], "^minions would lose dsn in .*sls.role.mail")
 
     @unittest.skipUnless(SETTINGS["releases"]["0.2"], "only in the soak run")
     def test_an_estate_of_release_0_2_keeps_its_structure_unless_one_asks(self):
@@ -295,6 +306,34 @@ base:
         self.assertEqual(list(stored["db1", "db"]["outline"]["password"]), ["!sealed"])
         self.assert_as_files(master, "web3", {**NORTH, "virtual": "kvm"})
 
+    def test_an_estate_of_release_0_4_loses_no_rule_reference_pillar_or_membership(self):
+        files = {
+            "top.sls": "base: {'*': [plain, label, guess, tls, but, part], 'G@area:north': [north]}",
+            "plain.sls": "motd: {text: hello}",
+            "label.sls": "label: {{ grains.area }}-{{ grains.id }}",
+            "guess.sls": "guess: {url: 'www.{{ grains.host }}.org', port: 1, password: Xk29fjq0Pw8sLm3Z}",
+            "tls.sls": "tls: {{ 'modern' if grains.osrelease | int > 12 else 'legacy' }}",
+            "but.sls": "listen: {https: 443 {% if grains.id != 'web1' %}, http: 80 {% endif %}}",
+            "part.sls": "part: {{ 'db' if grains.id.startswith('db') else 'other' }}",
+            "north.sls": "north: true",
+        }
+        north, south = ({**grains, "osrelease": "13"} for grains in (NORTH, SOUTH))
+        master = Master(SETTINGS, files, {"web1": north, "web2": south, "db1": south, "db2": north})
+        master.export_with_release("0.4")
+        before = master.state()
+        report = self.moved(master, replace_secrets=True)
+        self.assertEqual(master.state(), before, report)
+        self.assertRegex(report["warnings"][0], "doesn't apply until restructure=True.*guess.*tls.*north")
+        self.assertEqual(report["warnings"][1], "those rules give new minions the secrets in: guess")
+
+        master.write({"guess.sls": files["guess.sls"].replace("port: 1", "port: 2"), "plain.sls": "motd: {new: 1}"})
+        self.moved(master, replace_secrets=True)
+        self.assert_as_files(master, "web3", {**north, "osrelease": "11"}, but=["part"])
+        report = self.moved(master, replace_secrets=True, restructure=True)
+        self.assertEqual(unproved_of(report).keys(), {"guess.sls", "tls.sls"})
+        self.assert_guarantee(master, report, "db3", {**north, "area": "North"})
+
+    @unittest.skipUnless(SETTINGS["releases"]["0.3"], "only in the soak run")
     def test_an_estate_of_release_0_3_keeps_its_pillars_and_memberships(self):
         host = "{% import_yaml 'hosts/' ~ grains.id ~ '.sls' as host %}"
         top = "base: {'*': [common, real], 'not db*': [mon], web1: [hosts.web1], web2: [hosts.web2], web3: [hosts.web3]"
@@ -330,7 +369,8 @@ base:
         report = self.moved(master, replace_secrets=True, restructure=True)
         self.assertIn(("web1", "backup"), master.stored())
         self.assertNotIn("minions: 0", str(report["collections"]))
-        self.assertEqual(master.add("web5", {**NORTH, "area": "east"}, ["sls.common"])["label"], "east-physical")
+        like = [one.removeprefix(f"{master.id}.") for one in master.memberships("web2")]
+        self.assertEqual(master.add("web5", {**NORTH, "area": "east"}, like)["label"], "east-physical")
 
     def test_what_cannot_move_stops_the_import(self):
         files = {"top.sls": "base: {'*': [a]}", "a.sls": "rate: .inf\nnonce: {{ salt['random.rand_int'](1, 10**15) }}"}
@@ -380,13 +420,13 @@ cron: {job: run Of-{{ grains.id }}-Secret7, licence: --with Lic-4f8a-Nn21, note:
         self.assertEqual([problem.rpartition(": ")[2] for problem in problems], ["cron:nte", "privat.*"])
         report = self.moved(master, keep="db", secrets="cron:note", secret_files="private.*")
         self.assertNotRegex(str([report, stored := master.stored()]), secrets)
-        self.assertEqual(stored["sls.01-app", "pool"]["outline"]["size"], 5)
+        self.assertEqual(stored["sls.app", "pool"]["outline"]["size"], 5)
         master.write({"mixed.sls": "{% if grains.id | length == 4 %}Hq7nD4sYc1Jf6XeA: 1{% endif %}"})
         report = master.export(apply=False)
         self.assertRegex(report["problems"][0], "the name contains a secret")
         self.assertNotIn("hq7nd4s", str(report).lower())
 
-    def test_calls_are_named_and_never_get_a_real_id_with_other_grains(self):
+    def test_calls_are_named_and_run_only_for_real_minions(self):
         module = """
 def lease(*words):
     with open(__file__ + ".log", "a") as log:
@@ -395,11 +435,12 @@ def lease(*words):
 """
         lease = "{{ salt['store.lease'](grains.area, grains.id, grains.fqdn) }}"
         files = {
-            "top.sls": "base: {'*': [db, keyed, mine, net]}",
+            "top.sls": "base: {'*': [db, keyed, mine, net], 'db*': [unused]}",
             "db.sls": f"db_password: {lease}",
             "keyed.sls": f"{{% set own = {{'web-1': 1, 'web-2': 1}}[grains.id] + 0 %}}keyed: {lease}",
             "mine.sls": "peers: {{ grains.area }}{{ salt['saltutil.runner']('test.arg', arg=[1]) | length }}",
             "net.sls": "ip: {{ salt['grains.get']('net:ip') }}",
+            "unused.sls": f"unused: {lease}",
             "modules/store.py": module,
         }
         minions = {"web-1": {**NORTH, "fqdn": "a.example"}, "web-2": {**SOUTH, "fqdn": "b.example"}}
@@ -407,16 +448,14 @@ def lease(*words):
         master = Master(SETTINGS, files, minions)
         report = self.moved(master)
         calls = (master.folder / "pillars" / "modules" / "store.py.log").read_text().splitlines()
-        real = {call for call in calls if not re.fullmatch(r"\S+ \S+\.invalid \S+\.invalid", call)}
-        self.assertEqual(real, {"north web-1 a.example", "south web-2 b.example"})
+        self.assertEqual(set(calls), {"north web-1 a.example", "south web-2 b.example"})
         frozen = "and Colonnade keeps only today's answers; if they can change, add keep="
         for warning in (
             f"db calls store.lease, {frozen}db_password",
             f"mine calls saltutil.runner, {frozen}peers",
-            "net reads the grain net (inventory_grains lacks net), so a new minion needs its own value for: ip",
         ):
             self.assertIn(warning, report["warnings"])
-        self.assertNotRegex(str(report["warnings"]), "virtual|cpus")
+        self.assertEqual(unproved_of(report)["net.sls"], "1: needs net in inventory_grains")
         self.assertNotIn("minions: 0", str(report["collections"]))
 
     def test_sigterm_ends_the_export_and_its_workers(self):
@@ -443,55 +482,44 @@ def lease(*words):
                     time.sleep(0.1)
 
     def test_negations_comparisons_grains_and_exceptions_keep_their_logic(self):
-        app = """
-label: {{ grains.area }}-{{ grains.virtual }}
-lower: {{ grains.area | lower }}
-bare: {{ grains.area }}
-quoted: '{{ grains.area }}'
-mine_interval: {{ grains.area }}
-login: {host: {{ grains.area }}-db, password: of-{{ grains.area }}}
-"""
         but_one = """
 listen: {https: 443 {% if grains.id != 'web11' %}, http: 80 {% endif %}}
 vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}}
 """
+        flags = "".join(f"  {role}: {{{{ '{role}' in grains.get('roles', []) }}}}\n" for role in "abcd")
         files = {
-            "top.sls": "base: {'*': [tls, odd, app, but, loose, mixed], '* and not test-*': [mon]}",
-            "tls.sls": "tls: {{ 'modern' if grains.osmajorrelease | int > 12 else 'legacy' }}\n"
-            "init: {{ 'new' if grains.osrelease | int >= 22 else 'old' }}",
-            "odd.sls": "odd: {{ grains.area.startswith('we') }}",
-            "mixed.sls": "mixed: {{ grains.osrelease == 'rolling' or grains.osrelease | int >= 22 }}",
-            "app.sls": app,
+            "top.sls": "base: {'*': [tls, app, but, loose, flags, salt, login], '* and not test-*': [mon]}",
+            "tls.sls": "tls: {{ 'modern' if grains.osmajorrelease | int > 12 else 'legacy' }}",
+            "app.sls": "label: {{ grains.area }}-{{ grains.virtual }}\nquoted: '{{ grains.osmajorrelease }}'",
             "but.sls": but_one,
-            "mon.sls": "mon: true",
             "loose.sls": "loose: at-{{ grains.get('area') }}",
+            "flags.sls": f"flags:\n{flags}",
+            "salt.sls": "mine_interval: {{ grains.area }}",
+            "login.sls": "login: {password: of-{{ grains.area }}}",
+            "mon.sls": "mon: true",
         }
-        old = {**NORTH, "osmajorrelease": 11, "osrelease": "20.04"}
-        minions = {"web11": old, "web12": {**old, "osmajorrelease": 12}, "test-1": {**old, **SOUTH}}
+        old = {**NORTH, "osmajorrelease": 11}
+        minions = {"web11": old, "web12": {**old, "osmajorrelease": 12, "roles": ["b"]}, "test-1": {**old, **SOUTH}}
         master = Master(SETTINGS, files, minions)
-        warnings = self.moved(master)["warnings"]
-        new = {**old, "area": "east", "virtual": "xen", "osmajorrelease": 20, "osrelease": "24.04"}
-        gaps = ["login:host", "login:password", "lower", "mine_interval", "mixed", "vault:token"]
-        self.assert_as_files(master, "web20", new, but=gaps)
-        self.assert_as_files(master, "test-2", {**old, "osmajorrelease": 8, "osrelease": "21.10"}, but=["vault:token"])
-        self.assert_as_files(master, "test-3", {**old, "osrelease": "rolling"}, but=["vault:token"])
-        unusual = master.add("test-4", {**old, "area": 80})
-        self.assertEqual((unusual["bare"], unusual["quoted"]), (80, "80"))
-        converted = "is a string that YAML converts, such as '80', 'no' or '', check: bare"
-        self.assertIn(f"if the grain area of a new minion {converted}", warnings)
-        named = {":".join(path) for path in warned_paths([one for one in warnings if "forges" not in one], new)}
-        self.assertEqual(named, {*gaps, "odd"}, warnings)
-        self.assertIn("odd reads area, but no tried value changed the result, so check: odd", warnings)
+        report = self.moved(master)
+        reasons = {
+            "salt.sls": "1: prints a grain in a pillar that controls Salt",
+            "login.sls": "1: builds a secret from the id or a grain",
+        }
+        self.assertEqual(unproved_of(report), reasons)
+        new = {**old, "area": "east", "virtual": "xen", "osmajorrelease": 20, "roles": ["d", "x", "a"]}
+        self.assert_guarantee(master, report, "web20", new)
+        self.assert_guarantee(master, report, "test-2", {**old, "osmajorrelease": 8})
+        self.assertEqual(sum(".05-flags" in one for one in report["collections"]), 5)
 
         stored = master.stored()
         label = {"!text": "${colonnade:grains:area}-${colonnade:grains:virtual}"}
-        self.assertEqual(stored["sls.03-app", "label"]["outline"], label)
-        self.assertEqual(stored["web11", "listen"]["outline"], {"http": {"!remove": None}})
-        self.assertEqual(stored["sls.04-but", "vault"]["value"], {"port": 1})
+        self.assertEqual(stored["sls.02-app", "label"]["outline"], label)
+        self.assertEqual(stored["sls.03-but", "vault"]["value"], {"port": 1})
         rule = master.call("GET", f"/collections/{master.id}.sls.01-tls.osmajorrelease-from-13")["rule"]
         self.assertIn({"field": "properties.grains.osmajorrelease", "op": "ge", "value": 13}, rule["all"])
         self.assertEqual(stored["sls.01-tls", "tls"]["value"], "legacy")
-        self.assertEqual(stored["sls.05-loose", "loose"]["value"], "at-None")
+        self.assertEqual(stored["sls.04-loose", "loose"]["value"], "at-None")
         extra = {"kind": "collection", "id": "extra", "name": "Extra", "rule": {"all": rule["all"][:1]}}
         losing = {"kind": "pillar", "tgt_type": "collection", "collection_id": "extra", "name": "tls", "value": 1}
         body = "\n".join(map(json.dumps, (extra, losing))).encode()
@@ -500,18 +528,6 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         self.assertIn("so the exported values override: tls in extra", str(again["warnings"]))
         self.assertRegex(again["records"]["pillars"], "^0 created")
         self.assertRegex(again["records"]["collections"], "^0 created, 0 updated")
-
-        many = {f"key{number:02}": number for number in range(12)}
-        top = "base: {'*': [tls, odd, app, but, loose, mixed], 'not G@os:rocky': [mon], web99: [gone]}"
-        gone = {"listen": {**many, "if Hq7nD4sYc1Jf6XeA": 1}, "api": {"token": "Hq7nD4sYc1Jf6XeA"}}
-        rare = "{% if grains.get('gpu') %}cuda: 1{% endif %}\nrare: {{ grains.id == 'web-9' }}"
-        master.write({"top.sls": top, "gone.sls": json.dumps(gone), "odd.sls": rare})
-        warnings = str(master.export(apply=False, replace_secrets=True)["warnings"])
-        self.assertIn("unless the grain os is spelled rocky, check: mon", warnings)
-        self.assertIn(", ".join(f"listen:{key}" for key in many), warnings)
-        self.assertNotIn("Hq7nD4s", warnings)
-        self.assertIn("if a new minion has the grain gpu, check: cuda'", warnings)
-        self.assertIn("if a new minion has the id web-9, check: rare'", warnings)
 
     def test_git_pillar_and_the_gpg_pillar_move_like_files(self):
         keys = pathlib.Path(SETTINGS["folder"], "gpg")
@@ -548,11 +564,11 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         self.assertRegex(master.export()["problems"][0], "^secrets already exist in shared/.*add replace_secrets=True$")
 
         master.accept({"web0": NORTH, "web1": SOUTH})
-        error, *problems = master.compare()["problems"]
-        self.assertRegex(error, "^web0: COLONNADE_BAD_REQUEST")
         self.assertEqual(
-            problems,
+            master.compare()["problems"],
             [
+                "web0: app differs at app:from, app:place",
+                "web0: licence is missing",
                 "web1: app differs at app:place",
                 "web0: Colonnade has no inventory yet: run salt-run colonnade.inventory",
                 "web1: the inventory is out of date for area, virtual: run salt-run colonnade.inventory",

@@ -54,10 +54,10 @@ def export(
     """
     Import this master's pillar files into Colonnade. Without ``apply=True``, only show a preview.
 
-    On a terminal, long lists in the warnings are shortened. Use ``--out=json`` to see them in full.
+    Files under ``not_proved`` get no membership rule. On a terminal the report is short; ``--out=json`` has it all.
 
     token_file
-        A file with mode 0600 that contains an API token with permission to import.
+        A file that contains an API token with permission to import. It must have mode 0600 and belong to Salt's user.
     keep
         Pillar names to leave in their files. Globs, separated by commas.
     secrets, plain
@@ -85,9 +85,9 @@ def export(
 
     .. code-block:: bash
 
-        salt-run colonnade.export ~/api-token
-        salt-run colonnade.export ~/api-token apply=True keep=motd secrets='license,snmp*'
-        salt-run colonnade.export ~/api-token cached=True pillarenv=base secret_files='private.*' plain=cdn:cache_token
+        salt-run colonnade.export /etc/salt/colonnade/api-token
+        salt-run colonnade.export /etc/salt/colonnade/api-token apply=True keep=motd secrets='license,snmp*'
+        salt-run colonnade.export /etc/salt/colonnade/api-token cached=True pillarenv=base secret_files='private.*'
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files, "share": share}
@@ -124,7 +124,7 @@ def inventory(tgt="*", hosts=None, cached=False):
     .. code-block:: bash
 
         salt-run colonnade.inventory 'web-*'
-        salt-run colonnade.inventory hosts=~/hosts.json
+        salt-run colonnade.inventory hosts=/etc/salt/colonnade/hosts.json
     """
     return _report(send_inventories, tgt, hosts, cached)
 

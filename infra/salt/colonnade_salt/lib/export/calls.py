@@ -1,15 +1,13 @@
 """Watches the functions that templates call. Their answers can change later, but an exported value cannot."""
 
-import copy
 import re
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 import salt.loader.lazy
 
 from .decryption import under_way
 from .values import matches_any
-from .watched_grains import read_grains
 
 # These depend only on their arguments, the grains and the tree.
 _PURE = (
@@ -29,8 +27,6 @@ _FILTER = re.compile(r"\|\s*(connection_check|dns_check|file_hashsum|http_query|
 _PYTHON = re.compile(r"#!.*\bpy")
 _PYTHON_ACCESS = re.compile(r"^\s*(?:import|from) ([\w.]+)|\b(open)\(", re.M)
 _PURE_PYTHON = {"base64", "collections", "copy", "hashlib", "ipaddress", "itertools", "json", "math", "re", "yaml"}
-# A function that reads more grains than this has copied or listed them all.
-_MOST_GRAINS = 12
 
 
 def watch_calls() -> None:
@@ -39,10 +35,9 @@ def watch_calls() -> None:
 
     def watched(function: salt.loader.lazy.LoadedFunc, /, *args: object, **kwargs: object) -> object:
         is_from_salt = sys._getframe(1).f_globals.get("__name__", "").startswith("salt.")
-        if is_from_salt or not under_way or function.loader.tag != "module" or matches_any(function.name, _PURE):
-            return call(function, *args, **kwargs)
-        under_way[-1].calls.add(function.name)
-        return _answer(function, repr((function.name, args, kwargs)), lambda: call(function, *args, **kwargs))
+        if under_way and not is_from_salt and function.loader.tag == "module" and not matches_any(function.name, _PURE):
+            under_way[-1].calls.add(function.name)
+        return call(function, *args, **kwargs)
 
     salt.loader.lazy.LoadedFunc.__call__ = watched
 
@@ -52,31 +47,7 @@ def calls_in(texts: Iterable[str]) -> set[str]:
     found = set()
     for text in texts:
         found.update(f"the filter {name}" for name in _FILTER.findall(text))
-        if is_python(text):
+        if _PYTHON.match(text):
             used = {module or name for module, name in _PYTHON_ACCESS.findall(text)}
             found.update(f"Python's {name}" for name in used - _PURE_PYTHON)
     return found
-
-
-def is_python(text: str) -> bool:
-    return bool(_PYTHON.match(text))
-
-
-def _answer(function: salt.loader.lazy.LoadedFunc, key: str, call: Callable[[], object]) -> object:
-    """Cache the result per id unless it depends on grains. A runner call takes a second and reads all grains."""
-    answers = under_way[-1].compiler.answers
-    if key in answers:
-        return copy.deepcopy(answers[key])
-    before = set(read_grains)
-    read_grains.clear()
-    try:
-        answer = call()
-    finally:
-        is_of_salt = ".int." in function.func.__module__ and not function.name.startswith(("config.", "grains."))
-        if is_of_salt or len(read_grains) > _MOST_GRAINS:
-            read_grains.clear()
-        reads_grains = bool(read_grains)
-        read_grains.update(before)
-    if is_of_salt and not reads_grains and isinstance(answer, (dict, list, str, int, type(None))):
-        answers[key] = copy.deepcopy(answer)
-    return answer

@@ -1,64 +1,111 @@
 """
-Keeps the collections that release 0.3 made for a file that only renders for a real id.
+Keeps the collections of an earlier export where the export would not make the same ones today.
 
-That release tried other grains under a real id. The export no longer does, so it cannot prove these collections again.
-It keeps their rules, and refreshes the keys that they already have from today's members.
+They keep their rules and references, and the keys that they already have are refreshed from today's members.
 """
 
-from typing import TYPE_CHECKING
+import contextlib
+import json
+from collections.abc import Callable
 
+from ..outline import write_key
+from .collection import Collection
 from .estate import Estate
+from .facts import filled, is_reference
 from .layers import Layer
 from .naming import Names
-from .rules import grains_in
-from .values import is_mapping
-
-if TYPE_CHECKING:
-    from .plan import Plan
+from .rules import is_understood
+from .stored import Stored
+from .values import is_mapping, leaves, text_of
 
 
-def carry_over(plan: "Plan", layer: Layer, estate: Estate, names: Names, top_needs_real_id: bool) -> bool:
-    """Add the file's earlier collections to the plan if nothing can prove them again. Returns whether it did."""
-    earlier = names.of_file(plan.master, layer.label)
-    variants = {one for one in earlier if "," in names.titles.get(one, "")}
-    has_rules = any(map(names.rules.get, earlier))
-    # A replaced collection has neither a rule nor members.
-    earlier = [one for one in earlier if (names.rules[one] if has_rules else one in names.members)]
-    has_lost_variants = layer.proof.get("needs_real_id") and variants.intersection(earlier)
-    has_lost_rule = top_needs_real_id and has_rules and not layer.is_own and _lacks_rule(layer, earlier, names)
-    if not (has_lost_variants or has_lost_rule):
+def is_same_shape(layer: Layer, planned: list[Collection], earlier: list[str], names: Names) -> bool:
+    """Whether the planned collections are the earlier ones, with all the pillars and references that those have."""
+    if layer.divisions is None or sorted(one.id for one in planned) != earlier:
         return False
-    if has_rules:
-        members = {one: estate.selected(names.rules[one]) for one in earlier}
-    else:
-        everybody = set(layer.members)
-        members = {one: everybody & names.members[one] if one in variants else everybody for one in earlier}
-    if not all(some <= layer.members.keys() for some in members.values()):
-        return False
-    for one, some in members.items():
-        collection = plan.add(one, names.titles[one], some, names.rules[one])
-        plan.of_file.setdefault(layer.file, []).append(collection)
-        for name, stored in names.pillars.get(one, {}).items():
-            pairs = [(minion, layer.members[minion].get(name)) for minion in sorted(some)]
-            if pairs and all(text is not None for _, text in pairs):
-                value, _ = plan.generalise(name, pairs)
-                collection.pillars[name] = value if stored.is_whole_secret else _shaped(value, stored.outline)
-            elif not pairs:
-                collection.untouched.add(name)
-    return True
+    return all(
+        name in one.pillars and _references(stored.outline).items() <= _references(one.pillars[name]).items()
+        for one in planned
+        for name, stored in names.pillars.get(one.id, {}).items()
+        if name in layer.texts
+    )
 
 
-def _lacks_rule(layer: Layer, earlier: list[str], names: Names) -> bool:
-    """Whether the file has no rule or lost a grain of its earlier one, as when all current minions get the file."""
-    return not layer.rule or not grains_in(names.rules[earlier[0]]) <= grains_in(layer.rule) | _varied(layer)
+def carry_over(
+    layer: Layer, earlier: list[str], estate: Estate, names: Names, strategy: str, generalise: Callable
+) -> list[Collection] | None:
+    """Return the earlier collections with today's values, or None if one has a member that no longer gets the file."""
+    found = [kept(one, estate, names) for one in earlier]
+    for one in found:
+        if one.rule:
+            one.listed &= layer.members.keys()
+            one.members = selected(one.id, estate, names) | one.listed
+        else:
+            one.members = frozenset(layer.members.keys() & one.members if "," in one.name else layer.members)
+    if not all(one.members <= layer.members.keys() for one in found):
+        return None
+
+    def refreshed(stored: Stored, name: str, path: tuple, outline: object, samples: list[tuple]) -> object:
+        """A sample is a member, its value at the path, and the values with which later collections override it."""
+        has_secret = any(one[: len(path)] == path for one in stored.secret)
+        if is_mapping(outline) and strategy != "whole" and all(is_mapping(value) for _, value, _ in samples):
+            inner = {key: _below(key, samples) for key in outline}
+            # Only a pillar without secrets may have a key that some members remove.
+            keys = [key for key, some in inner.items() if len(some) >= (len(samples) if stored.secret else 1)]
+            return {key: refreshed(stored, name, (*path, key), outline[key], inner[key]) for key in keys}
+        pairs = [(minion, text_of(value)) for minion, value, overrides in samples if has_secret or not overrides]
+        # A placeholder stays a placeholder, because its value belongs to a variant or a minion.
+        is_current = not has_secret and any(_gives(outline, *pair, estate) for pair in pairs)
+        if outline in (None, []) or not pairs or is_current:
+            return outline
+        return generalise(name, pairs)[0]
+
+    for at, one in enumerate(found):
+        for name in sorted(one.untouched) if one.members else ():
+            one.untouched.remove(name)
+            stored, pairs = names.pillars[one.id][name], [(m, layer.members[m].get(name)) for m in sorted(one.members)]
+            if any(text is None for _, text in pairs):
+                continue
+            later = [(other, names.pillars.get(other.id, {}).get(name)) for other in found[at + 1 :]]
+            samples = [
+                (minion, json.loads(text), [its.outline for other, its in later if its and minion in other.members])
+                for minion, text in pairs
+            ]
+            if stored.is_whole_secret:
+                one.pillars[name] = generalise(name, pairs)[0]
+            else:
+                one.pillars[name] = refreshed(stored, name, (write_key(name),), stored.outline, samples)
+    return found
 
 
-def _varied(layer: Layer) -> set[str]:
-    return {path[0] for (path, _), _ in layer.proof.get("choices", ())}
+def kept(collection: str, estate: Estate, names: Names) -> Collection:
+    """An earlier collection exactly as it is."""
+    listed = frozenset(names.members.get(collection, ()))
+    rule, pillars = names.rules[collection], set(names.pillars.get(collection, ()))
+    members = listed | selected(collection, estate, names)
+    return Collection(collection, names.titles[collection], members, rule, untouched=pillars, listed=listed)
 
 
-def _shaped(value: object, outline: object) -> object:
-    """Keep only the outline's keys. A placeholder stays a placeholder, because its value belongs to a variant."""
-    if is_mapping(value) and is_mapping(outline):
-        return {key: _shaped(item, outline[key]) for key, item in value.items() if key in outline}
-    return outline if outline is None or outline == [] else value
+def selected(collection: str, estate: Estate, names: Names) -> frozenset[str]:
+    """The minions that the rule of an earlier collection selects."""
+    rule = names.rules.get(collection)
+    return frozenset(estate.selected(rule) if rule and is_understood(rule) else names.selected.get(collection, ()))
+
+
+def _below(key: str, samples: list[tuple]) -> list[tuple]:
+    return [
+        (minion, value[key], [one[key] for one in overrides if is_mapping(one) and key in one])
+        for minion, value, overrides in samples
+        if key in value
+    ]
+
+
+def _gives(outline: object, minion: str, text: str, estate: Estate) -> bool:
+    # Somebody may have added a reference to another pillar.
+    with contextlib.suppress(KeyError):
+        return text_of(filled(outline, minion, estate.grains[minion])) == text
+    return False
+
+
+def _references(outline: object) -> dict[tuple, str]:
+    return {path: text_of(scalar) for path, scalar in leaves(outline, ()) if is_reference(scalar)}

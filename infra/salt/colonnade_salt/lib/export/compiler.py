@@ -6,8 +6,8 @@ import fnmatch
 import functools
 import json
 import pathlib
+import re
 
-import jinja2
 import salt.exceptions
 import salt.loader.lazy
 import salt.pillar
@@ -15,14 +15,13 @@ import salt.utils.entrypoints
 
 from ..masking import MASK
 from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
-from .calls import calls_in, is_python, watch_calls
+from .calls import calls_in, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
 from .estate import Estate
+from .reader import reading, watch_templates
 from .secrecy import Secrecy
-from .tables import tables_in
-from .thresholds import numbers_in
-from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of
-from .watched_grains import read_grains
+from .unproved import Unproved
+from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of, words_in
 
 _MODULES = salt.loader.lazy.LOADED_BASE_NAME
 
@@ -32,37 +31,15 @@ def prepare_salt():
     """Patch Salt in this process, so that a :class:`Compiler` can watch it."""
     watch_salt()
     watch_calls()
+    watch_templates()
     _list_modules_once()
-    load, compile_template = salt.loader.lazy.LazyLoader._load_module, salt.pillar.compile_template
-
-    def load_unwatched(*args):
-        # Ignore the grains that a module reads to decide whether it supports this host.
-        before = set(read_grains)
-        try:
-            return load(*args)
-        finally:
-            read_grains.intersection_update(before)
+    compile_template = salt.pillar.compile_template
 
     def compile_once(path, renderers, *args, **kwargs):
         render = functools.partial(compile_template, path, renderers, *args, **kwargs)
         return under_way[-1].compiler.remembered(path, repr((args, kwargs)), render) if under_way else render()
 
-    salt.loader.lazy.LazyLoader._load_module = load_unwatched
     salt.pillar.compile_template = compile_once
-
-
-@functools.cache
-def compile_templates_once():
-    """Cache compiled templates. A proof renders each one many times, and compiling takes most of that time."""
-    compile_source, codes = jinja2.Environment.compile, {}
-
-    def compile_once(environment, source, *args, **kwargs):
-        syntax = [value for value in vars(environment).values() if isinstance(value, (str, bool))]
-        if (key := repr((source, args, kwargs, syntax))) not in codes:
-            codes[key] = compile_source(environment, source, *args, **kwargs)
-        return codes[key]
-
-    jinja2.Environment.compile = compile_once
 
 
 def _list_modules_once():
@@ -79,6 +56,13 @@ def _list_modules_once():
         loader.file_mapping, loader.suffix_map, loader.suffix_order = map(copy.copy, listed[key])
 
     loader_class._refresh_file_mapping = refresh_once
+
+
+class _SharedGrains(dict):
+    """Remains the same object when Salt copies its options, so that the loaded modules see each change."""
+
+    def __deepcopy__(self, memo):
+        return self
 
 
 class Given(dict):
@@ -113,13 +97,9 @@ class Compiler(salt.pillar.Pillar):
         # See the fields of `Estate`.
         self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
         self._matched_globs, self._kept, self._calls = set(), set(), {}
-        self._grains, self._tree, self._order, self._is_skipping = grains, tree, order, False
-        # The files rendered so far, including those pulled in with `include`.
-        self.used = set()
-        # The numbers and mappings found in the logic of the rendered files. A proof substitutes its own.
-        self.numbers, self.tables = {}, set()
-        # The cached results of Salt's functions, by call.
-        self.answers = {}
+        self._grains, self._tree, self._order, self._is_skipping = _SharedGrains(grains), tree, order, False
+        # The latest result of `render_file`, the paths of the SLS files in it, and of those that include others.
+        self.last_state, self.rendered, self.including = None, set(), set()
         self._sources, self._remembered = {}, {}
         self._whole_keys, self._opened, self._listed_fields, self._callers = {}, set(), set(), {}
         self._modules = modules
@@ -129,7 +109,7 @@ class Compiler(salt.pillar.Pillar):
             # These are the options with which git_pillar renders a checkout.
             opts.update({"pillar_roots": tree["roots"], "pillarenv": pillarenv, "ext_pillar": [], "__git_pillar": True})
             [saltenv], pillarenv = tree["roots"], None
-        super().__init__(opts, grains, minion["id"], saltenv, pillarenv=pillarenv)
+        super().__init__(opts, self._grains, minion["id"], saltenv, pillarenv=pillarenv)
 
     def notes(self):
         """Return what the compiler has learned about secrets and calls, for ``Estate.note``."""
@@ -146,23 +126,51 @@ class Compiler(salt.pillar.Pillar):
         """Return the name that one of this tree's environments has outside the compiler."""
         return tagged(self._tree, env)
 
-    def files(self):
-        """List the files in the minion's environments."""
-        envs = (env for env in self.avail if self.opts["pillarenv"] in (None, "", env))
-        return [(self.tagged(env), sls) for env in envs for sls in self.avail[env] if sls != "top"]
+    def path_of(self, tag, sls):
+        """Return where an SLS is, or None if it doesn't exist."""
+        return self.client.get_state(sls, self._env_of(tag)).get("dest") or None
 
-    def set_grains(self, grains):
+    def locate(self, path):
+        """Return a file's environment and its path within that. Without a path, return those of the top file."""
+        roots = [(env, root) for env, some in self.opts["pillar_roots"].items() for root in some]
+        roots.sort(key=lambda one: (one[0] != (self.opts["pillarenv"] or "base"), -len(one[1])))
+        for env, root in roots if path else ():
+            if pathlib.Path(path).is_relative_to(root):
+                return self.tagged(env), str(pathlib.Path(path).relative_to(root))
+        return self.tagged(self.opts["pillarenv"] or "base"), pathlib.Path(path or "top.sls").name
+
+    def words_near(self, paths):
+        """Return the words in these files, and in all files that they name, which some branch may include or import."""
+        roots = [root for some in self.opts["pillar_roots"].values() for root in some]
+        words, seen, waiting = set(), set(), [pathlib.Path(path) for path in paths]
+        while waiting:
+            if (file := waiting.pop().resolve()) in seen:
+                continue
+            seen.add(file)
+            words |= words_in(text := file.read_text(errors="replace"))
+            for name in set(re.findall(r"[\w./*-]+", text)) if re.search("include|import", text) else ():
+                sls = name.lstrip("./").replace(".", "/")
+                globs = [name.lstrip("/"), f"{sls}.sls", f"{sls}/init.sls"] * (re.search(r"[a-z]", sls) is not None)
+                for folder, glob in ((folder, glob) for folder in {*roots, file.parent} for glob in globs):
+                    with contextlib.suppress(OSError, ValueError):
+                        waiting += [one for one in pathlib.Path(folder).glob(glob) if one.is_file()]
+        return words
+
+    def set_grains(self, grains, **more):
         """Use these grains for all further renderings."""
         self._use_own_modules()
         self._grains.clear()
-        self._grains.update(copy.deepcopy(grains))
+        self._grains.update(copy.deepcopy(grains), **more)
+
+    def _env_of(self, tag):
+        return next((one for one in self.avail if self.tagged(one) == tag), tag)
 
     def _use_own_modules(self):
         salt.loader.lazy.LOADED_BASE_NAME = self._modules
 
     def load_other_sources(self):
         """With ``ext_pillar_first``, the files can read the values of the other external pillars."""
-        if self.opts["ext_pillar"]:
+        if self.opts["ext_pillar"] and not self._is_skipping:
             self._is_skipping = True
             self.compile_pillar()
 
@@ -170,16 +178,17 @@ class Compiler(salt.pillar.Pillar):
         """Yield each target of a rendered top file with its environment, its items and its files."""
         for env, body in top.items():
             for text, items in body.items() if self.opts["pillarenv"] in (None, "", env) else ():
-                kind = next((one["match"] for one in items if isinstance(one, dict) and "match" in one), "compound")
+                kind = ["compound", *(one["match"] for one in items if isinstance(one, dict) and "match" in one)][-1]
                 globs = [one for one in items if isinstance(one, str)]
                 names = [sls for glob in globs for sls in fnmatch.filter(self.avail.get(env, ()), glob) or [glob]]
                 yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
     def render_file(self, env, sls, given):
         """Render an SLS and its includes, except :class:`Given` ones, into values and errors. Raises ``NoOutline``."""
-        self._callers.clear()
-        env = next((one for one in self.avail if self.tagged(one) == env), env)
-        state, _, errors = self.render_pstate(sls, env, given)
+        for found in (self._callers, self.rendered, self.including):
+            found.clear()
+        state, _, errors = self.render_pstate(sls, env := self._env_of(env), given)
+        self.last_state = state
         if errors or not isinstance(state, dict):
             return {}, errors
         for why, keys in self._whole_keys.items():
@@ -228,25 +237,19 @@ class Compiler(salt.pillar.Pillar):
         return f"{file}{secrecy.known.scrubbed(path)} {fault.why}, or leave it in its file with keep={name}"
 
     def remembered(self, path, arguments, render):
-        """Reuse an earlier rendering of the file, unless a grain that it read has changed."""
-        known, rendering = self._remembered.setdefault((path, arguments), []), under_way[-1]
+        """Render a file only once for a real minion, so that its calls run once. A proof sees every rendering."""
+        key, rendering = (path, arguments), under_way[-1]
+        if reading and path:
+            reading[-1].enter(path)
         # One rendering covers all top files, so it cannot be reused for a single one.
-        for seen, state, first in known if rendering.sls != "top" else ():
-            if all(repr(dict.get(self._grains, name)) == value for name, value in seen.items()):
-                read_grains.update(seen)
-                vars(rendering).update(vars(first))
-                return copy.deepcopy(state)
-        before = set(read_grains)
-        read_grains.clear()
-        try:
-            rendering.texts.extend([pathlib.Path(path).read_text(errors="replace")] if path else [])
-            state = render()
-            rendering.state = copy.deepcopy(state)
-            seen = {name: repr(dict.get(self._grains, name)) for name in read_grains}
-            known.append((seen, rendering.state, rendering))
-            return state
-        finally:
-            read_grains.update(before)
+        if key in self._remembered and rendering.sls != "top" and not reading:
+            vars(rendering).update(vars(self._remembered[key]))
+            return copy.deepcopy(rendering.state)
+        rendering.texts.extend([pathlib.Path(path).read_text(errors="replace")] if path else [])
+        state = render()
+        rendering.state = copy.deepcopy(state)
+        self._remembered.update({} if reading else {key: rendering})
+        return state
 
     def get_top(self):
         with self._watching("top") as rendering:
@@ -264,16 +267,21 @@ class Compiler(salt.pillar.Pillar):
             self.targets.append(((tag, str(text), kind), files, is_member))
         return matches
 
-    def render_pstate(self, sls, saltenv, *args, **kwargs):
-        self.used.add(file := (self.tagged(saltenv), sls))
+    def render_pstate(self, sls, saltenv, mods, defaults=None):
+        if reading and defaults:
+            raise Unproved("passes defaults to an include")
+        file = self.tagged(saltenv), sls
         with self._watching(sls) as rendering:
-            state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
+            state, mods, errors = super().render_pstate(sls, saltenv, mods, defaults)
+        path = self.client.get_state(sls, saltenv).get("dest") or sls
+        self.rendered.add(path)
+        self.including.update([path] * ("include" in _as_mapping(rendering.state)))
         own = {key: item for key, item in _as_mapping(rendering.state).items() if key != "include"}
         if functions := rendering.calls | calls_in(rendering.texts):
             self._callers[label_of(file)] = functions, set(own or _as_mapping(state))
         if isinstance(state, dict):
             # An included file comes before the one that includes it.
-            self._sources[self.client.get_state(sls, saltenv).get("dest") or sls] = state
+            self._sources[path] = state
             self._opened |= rendering.opened
             if rendering.is_whole_secret(state):
                 self._whole_keys.setdefault("its file is encrypted as a whole", set()).update(state)
@@ -296,11 +304,6 @@ class Compiler(salt.pillar.Pillar):
             yield rendering
         finally:
             under_way.pop()
-            for text in rendering.texts:
-                numbers, tables = _literals_in(text)
-                self.tables.update(tables)
-                for number, is_compared in numbers.items():
-                    self.numbers[number] = self.numbers.get(number) or is_compared
 
     def _note_calls(self, label, functions, names):
         called, given = self._calls.setdefault(label, (set(), set()))
@@ -328,11 +331,6 @@ class Compiler(salt.pillar.Pillar):
 def tagged(tree, env):
     """Return a name for the tree's environment that is unique across all trees."""
     return env if not tree["tag"] else tree["tag"] if env == "base" else f"{tree['tag']}.{env}"
-
-
-@functools.cache
-def _literals_in(text: str) -> tuple[dict, set]:
-    return numbers_in(text, is_python(text)), tables_in(text, is_python(text))
 
 
 def _dotted(name):

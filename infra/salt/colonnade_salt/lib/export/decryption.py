@@ -95,4 +95,5 @@ def _watched(render):
             rendering.is_mixed = True
         return after
 
+    watched.__module__ = render.__module__
     return watched

@@ -7,7 +7,7 @@ from ..api import ApiError, call_api
 from ..fleet import counted
 from ..outline import read_key
 from .naming import Names
-from .plan import MERGE_OPTIONS
+from .plan import MERGE_OPTIONS, MERGE_TITLE
 from .stored import Stored, list_all, read_stored
 from .values import keys_of
 
@@ -33,14 +33,21 @@ class Earlier:
         minions = list(list_all(options, token, f"/masters/{master}/minions"))
         self._named = {one["id"]: one["collections"] for one in minions}
         self.names = Names({key: one.get("rule") for key, one in self.collections.items()}, restructure=restructure)
-        for minion in pillars_of_files:
-            for one in self._named.get(minion, ()):
-                self.names.members.setdefault(one, set()).add(minion)
-        own = {f"{master}.00-shared", *self.collections}
+        for minion in (one for one in minions if one["id"] in pillars_of_files):
+            for field, members in (("collections", self.names.members), ("rule_collections", self.names.selected)):
+                for one in minion.get(field, ()):
+                    members.setdefault(one, set()).add(minion["id"])
+        merging = f"{master}.00-merge"
+        own = {f"{master}.00-shared", merging, *self.collections}
         losing = _members_of_losing(minions, pillars_of_files, own, f"{master}.sls.")
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
         others = [(scope, name) for scope, name in pillars if scope[0] == "collection" and scope[1] in losing]
         self.pillars = {place: pillars[place] for place in pillars if place not in others}
+        options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}
+        is_current = found.get(merging, {}).get("name") == MERGE_TITLE
+        self.names.is_outdated = bool(self.collections or merging in found) and not (is_current or restructure)
+        # Somebody may have given an earlier estate a default strategy.
+        self.default_strategy = options.get("*") if self.names.is_outdated else None
         self._overridden = [
             f"{name} in {scope}"
             for (_, scope), name in others

@@ -22,8 +22,6 @@ class Estate:
     files: dict = dataclasses.field(default_factory=dict)
     # File -> the SLS files that its first member had already received from the target `*`.
     given: dict = dataclasses.field(default_factory=dict)
-    # The files that were rendered, including those pulled in with `include`.
-    used: set = dataclasses.field(default_factory=set)
     # Minion -> its files, in their order.
     order: dict = dataclasses.field(default_factory=dict)
     # Target -> member -> the target's files, in the order of the top file.
@@ -53,7 +51,6 @@ class Estate:
             return
         self.minions[minion_id], self.grains[minion_id] = minion, minion["grains"]
         self.pillars[minion_id] = result["pillar"]
-        self.used.update(map(tuple, result["used"]))
         self.order[minion_id] = [tuple(file) for file, *_ in result["files"]]
         for file, values, given in result["files"]:
             self.given.setdefault(tuple(file), given)

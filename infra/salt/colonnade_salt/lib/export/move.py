@@ -7,23 +7,28 @@ import os
 import sys
 import time
 
+import salt.utils.minions
+
 from ..api import ApiError, call_api
 from ..bridge import ask
 from ..errors import ColonnadeError, misconfigured
+from ..files import read_private_file
 from ..fleet import counted, quantity, read_hosts, say
 from ..inventory import facts_of, sent_grains
-from ..options import given_options, read_options, read_secret, required_options
+from ..options import given_options, read_options, required_options
 from ..outline import write_path
 from ..pillar import environments
 from ..redis_client import import_redis
+from .cases import survey_grains
 from .comparison import compare, differing_names
-from .dimensions import survey_grains
-from .doubts import find_doubts, find_frozen
+from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .layers import find_layers, task_of, top_task
-from .plan import Limits, Plan, names_of
+from .layers import add_proof, find_layers, task_of
+from .notices import advise_on_new_hosts, find_frozen, find_notices, find_unproved
+from .plain import find_random, plain_records, remembered_plain
+from .plan import Limits, Plan, is_shared_by_name
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy
@@ -34,8 +39,8 @@ from .stored import scope_of
 from .targets import keep_targets
 from .upgraded import find_outdated
 from .values import keys_of, matches_any, text_of
-from .withholding import withhold_secrets
-from .wording import failed, format_warnings, listed, refusals_of, some_of
+from .withholding import withhold
+from .wording import failed, for_terminal, format_warnings, listed, refusals_of, some_of
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
@@ -83,7 +88,7 @@ def export_estate(opts, token_file, **arguments):
     """Preview the import, and with ``apply`` run it and compare. Raises ``ApiError`` and ``ColonnadeError``."""
     choices = Choices(**arguments)
     options = required_options(opts, "master", "api_url")
-    token = read_secret({"token_file": str(token_file)}, "token")
+    token = read_private_file(str(token_file), "the token file")
     # A wrong option or token should fail now, not after minutes of rendering.
     bridge = _bridge(opts)
     try:
@@ -91,6 +96,7 @@ def export_estate(opts, token_file, **arguments):
     except ApiError as error:
         advice = f": {_REFUSALS[error.status]}" if error.status in _REFUSALS else ""
         return failed("Nothing was imported.", [f"{error}{advice}"])
+    choices.plain = remembered_plain(options, token, choices.plain)
     sources = Sources(opts)
     if not sources.environments:
         return failed("Nothing was imported.", [_NO_FILES])
@@ -108,27 +114,29 @@ def export_estate(opts, token_file, **arguments):
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(failed("Nothing was imported.", [problem]))
-    if doubts is None:
-        whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
-        whole.update(name for layer in layers for name in names_of(layer) if secrecy.names_whole(name))
-        doubts = find_doubts(estate, layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
     grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
     records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
     records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
+    records.extend(plain_records(options["master"], choices.plain))
     send = _importer(options, token, choices.replace_secrets, secrecy.known)
     if problems := find_outdated(plan, earlier.names.rules, functools.partial(send, dry_run="true")):
         return failed("Nothing was imported.", problems)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
-    found = {**doubts, **find_frozen(estate, plan), **_risks(plan, pillars.values(), secrecy, options)}
+    is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
+    found = {**doubts, **find_notices(layers, plan, pillars.values()), **find_frozen(estate, plan, is_brief)}
+    found.update(_risks(plan, pillars.values(), secrecy, options))
     found.update(find_copies(pillars.values(), secrecy.known))
     found.update(earlier.changes(plan, pillars.values()))
     found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
-    warnings = format_warnings(found, is_brief=sys.stdout.isatty() and opts.get("output") in (None, "nested"))
+    warnings = format_warnings(found, is_brief)
     warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
     report = {**_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), "warnings": warnings}
+    report.update({"looks_random": paths} if (paths := find_random(pillars.values())) else {})
+    report["not_proved"] = unproved = find_unproved(layers, top_proof)
+    report.update({"new_hosts": advise_on_new_hosts(unproved, options["master"])} if unproved else {})
     own = {line: pillar.problems for line, pillar in pillars.items() if pillar.problems}
     problems = refusals_of(records, preview["problems"], own, secrecy.known.scrubbed)
     if missing := sorted(grains - set(sent_grains(options))):
@@ -149,7 +157,7 @@ def export_estate(opts, token_file, **arguments):
         earlier.finish(plan, pillars.values(), secrecy.known)
         report.update(_compare(opts, estate, bridge, choices.keep), records=_counts(preview, is_done=True))
         report["summary"] = f"Imported. {report['summary']}"
-    return secrecy.known.masked(report)
+    return secrecy.known.masked(for_terminal(report) if is_brief else report)
 
 
 def compare_estate(opts, **arguments):
@@ -168,14 +176,8 @@ def compare_estate(opts, **arguments):
 
 
 def _secrecy_of(estate, choices, layers=(), sealed=()):
-    proofs = (one for layer in layers for one in (layer.proof, layer.proof.get("concise", {})))
-    proved = ((name, one["cells"]) for proof in proofs for name, one in proof.get("names", {}).items())
-    made_up = ((name, text) for name, cells in proved for _, pairs in cells for _, text in pairs if text is not None)
-    # Warnings also name the keys of files and branches that no minion gets.
-    unexported = (pair for layer in layers for pair in (layer.proof.get("values") or {}).items())
-    unseen = (one for layer in layers for one in layer.proof.get("unseen", {}).items())
-    with_unseen = ((name, text) for name, some in unseen for pairs in some.values() for _, text in pairs if text)
-    values = itertools.chain(estate.values(), made_up, unexported, with_unseen)
+    made_up = (tuple(pair) for layer in layers for pair in layer.proof.get("samples", ()))
+    values = itertools.chain(estate.values(), made_up)
     return Secrecy(estate, choices.secrets, choices.plain, values, sealed)
 
 
@@ -194,19 +196,46 @@ def _render(opts, sources, choices):
 
 def _prove(opts, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
-    how = survey_grains(list(estate.grains.values()), sent), choices
-    say("rendering the files for made-up minions")
-    [top_proof] = run_proofs(estate, opts, [top_task(estate, sent)], *how)
-    layers = find_layers(estate, top_proof, opts.get("nodegroups") or {}, sent)
-    proofs = run_proofs(estate, opts, [task_of(estate, layer, sent) for layer in layers], *how)
+    strategy = _strategy_of(opts)
+    how = {"survey": survey_grains(list(estate.grains.values()), sent), "strategy": strategy}, choices
+    [top_proof] = run_proofs(estate, opts, [task_of(estate)], *how)
+    if estate.errors:
+        return [], None
+    if reason := _doubt_master(opts, estate):
+        top_proof["doubt"] = 1, reason
+    groups = opts.get("nodegroups") or {}
+    nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
+    layers = find_layers(estate, top_proof, nodegroups, sent)
+    proofs = run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
+    if estate.errors:
+        return [], None
     for layer, proof in zip(layers, proofs, strict=True):
-        layer.proof = proof
+        add_proof(layer, proof, estate, strategy)
+    doubt_merges(layers, estate, strategy)
     return layers, top_proof
+
+
+def _words_of(group):
+    return group.split() if isinstance(group, str) else list(map(str, group))
+
+
+def _doubt_master(opts, estate):
+    """Return the reason, if the master's settings make every file unproved."""
+    strategy, renderer = opts["pillar_source_merging_strategy"], opts["renderer"]
+    if strategy == "smart":
+        strategy = "aggregate" if "yamlex" in renderer else "recurse"
+    if strategy not in ("recurse", "overwrite"):
+        return f"the master merges with the strategy {strategy}"
+    if len({minion["pillarenv"] for minion in estate.minions.values()}) > 1:
+        return "the minions have different pillarenvs, which no rule can test"
+    if opts.get("env_order") and len({env for env, *_ in estate.targets}) > 1:
+        return "the master reorders its environments with env_order"
+    return None
 
 
 def _find_unsteady(layers):
     """Find values such as random numbers or the time, which changed when a proof rendered the first member again."""
-    pairs = ((next(iter(one.members.values())), one.proof["values"]) for one in layers if one.members)
+    pairs = ((next(iter(one.members.values())), one.proof.get("values")) for one in layers if one.members)
     names = {name for first, again in pairs if again is not None for name, _ in differing_names(first, again)}
     return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
 
@@ -215,12 +244,14 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
     """Return the plan, its records, its pillars by record number, and warnings if it keeps per-target collections."""
     # A secret cannot hold a reference, and only a plan shows what is secret.
     limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
+    _keep_named_members(layers, earlier.names, options["master"])
     while True:
-        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), None
+        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), {}
         if earlier.of_targets:
             doubts = keep_targets(plan, estate, layers, earlier)
         else:
-            plan.add_layers(layers, top_proof.get("needs_real_id", False))
+            plan.add_layers(layers, is_top_proved="doubt" not in top_proof)
+        plan.add_merge_options(earlier.default_strategy)
         records = list(_records(estate, plan, options, earlier))
         pillars = {}
         for line, record in enumerate(records, 1):
@@ -231,14 +262,22 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
         stricter = Limits(
             limits.unreferred | clashes,
-            limits.without_grains | {one.name for one in pillars.values() if grains_used(list(one.fields.values()))},
             # A minion can ask for a single collection, so removing a secret from its pillar would not hide it.
             limits.without_exceptions | {one.name for one in pillars.values() if one.reasons} & plan.excepted,
         )
-        is_outdated = withhold_secrets(layers, top_proof, plan, pillars.values(), earlier)
+        is_outdated = withhold(layers, top_proof, plan, pillars.values())
         if stricter == limits and not is_outdated:
             return plan, records, pillars, doubts
         limits = stricter
+
+
+def _keep_named_members(layers, names, master):
+    """A file whose members an earlier release listed by name gets its rule only with ``restructure``."""
+    for layer in (one for one in layers if names.is_outdated and one.rule and not one.is_own):
+        earlier = names.of_file(master, layer.label)
+        if not any(map(names.rules.get, earlier)) and (earlier or is_shared_by_name(layer, names, master)):
+            layer.distrust("keeps its earlier members until restructure=True")
+    doubt_includes(layers)
 
 
 def _grains_of(plan):
@@ -341,7 +380,7 @@ def _risks(plan, pillars, secrecy, options):
         "without the option inventory_token_file, a new minion gets an error, because grains are used in": (
             [] if "inventory_token_file" in options else referring
         ),
-        "plain= leaves these readable although they seem to hold a secret; for git, list them under not_secret": {
+        "plain= leaves these readable although they seem to hold a secret": {
             write_path(path) for one in pillars for path in one.exempted
         },
         "secrets= matches no pillar": [glob for glob in secrecy.unused() if ":" not in glob],

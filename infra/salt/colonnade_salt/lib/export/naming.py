@@ -21,6 +21,10 @@ class Names:
 
     rules: dict[str, dict | None] = dataclasses.field(default_factory=dict)
     members: dict[str, set[str]] = dataclasses.field(default_factory=dict)
+    # The minions that Colonnade has selected by each rule.
+    selected: dict[str, set[str]] = dataclasses.field(default_factory=dict)
+    # The estate comes from a release that chose other collections, or that guessed their rules.
+    is_outdated: bool = False
     # The user lets the export drop collections that it would not make today.
     restructure: bool = False
     # The display name of each earlier collection, and its `Stored` pillars by name.
@@ -33,7 +37,9 @@ class Names:
         found = (match for one in sorted(self.rules) if self.must_keep(one) and (match := pattern.fullmatch(one)))
         # A variant can have the same id as a file in a folder with this name.
         title = f"{label}, "[:MAX_TITLE].rstrip()
-        return [match[0] for match in found if not match[2] or self.titles.get(match[0], "").startswith(title)]
+        ids = [match[0] for match in found if not match[2] or self.titles.get(match[0], "").startswith(title)]
+        # A replaced collection has neither a rule nor members.
+        return [one for one in ids if self.rules[one] or one in self.members]
 
     def holding(self, name: str, prefix: str) -> set[str]:
         """The earlier collections with this prefix that have the pillar and must be kept."""

@@ -96,10 +96,10 @@ def _order(opts, choices):
     return {"config": opts["conf_file"], **globs}
 
 
-def run_proofs(estate, opts, tasks, survey, choices):
+def run_proofs(estate, opts, tasks, how, choices):
     """Return each task's proof, and record the secrets found in branches that no minion takes."""
     noun = "file" if all(task["file"] for task in tasks) else "top file"
-    proofs = _run_all({**_order(opts, choices), "survey": survey}, tasks, choices.workers, "checked", noun)
+    proofs = _run_all({**_order(opts, choices), **how}, tasks, choices.workers, "checked", noun)
     for task, proof in zip(tasks, proofs, strict=True):
         estate.note(task["minion"]["id"], proof)
     return proofs

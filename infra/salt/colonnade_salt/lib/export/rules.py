@@ -3,10 +3,8 @@
 import fnmatch
 import operator
 import re
-from collections.abc import Collection, Iterator
 
 from ..inventory import as_list
-from .values import text_of
 
 GRAINS = "properties.grains."
 # Colonnade's limits on a rule.
@@ -15,7 +13,7 @@ MAX_DEPTH, MAX_CONDITIONS = 4, 64
 MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
 _COMPARISONS = {"ge": operator.ge, "lt": operator.lt, "gt": operator.gt, "le": operator.le}
 _EVERY_ID = {"field": "minion_id", "op": "glob", "pattern": "*"}
-_MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
+_MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list"}
 
 
 class NoRule(Exception):
@@ -23,26 +21,24 @@ class NoRule(Exception):
 
 
 def rule_of(matcher, text, nodegroups, all_grains):
-    """The rule for a target. ``all_grains``: the grains of each minion. Raises :class:`NoRule`."""
+    """
+    The rule for a target. Raises :class:`NoRule`.
+
+    ``nodegroups`` has the words that Salt expands each group to, and ``all_grains`` the grains of each minion.
+    """
     if matcher == "glob":
-        return _id_globs(_expand_classes(text))
+        return _id_globs(expand_classes(text))
     if matcher == "pcre":
         return _id_globs(_globs_of_regex(text))
     if matcher == "list":
         return one_of("minion_id", text.split(","))
     if matcher in ("grain", "grain_pcre"):
         return _grain_rule(text, matcher == "grain_pcre", all_grains)
-    if matcher == "nodegroup" and text in nodegroups:
-        group = nodegroups[text]
-        words = group.split() if isinstance(group, str) else list(map(str, group))
-        is_list = not {"and", "or", "not"} & set(" ".join(words).split())
-        # Salt reads several words without an operator as a list only if they are plain ids.
-        if is_list and words[1:] and not all(re.fullmatch(r"[\w.-]+", word) for word in words):
-            raise NoRule
-        others = {name: one for name, one in nodegroups.items() if name != text}
-        return rule_of("compound", (" or " if is_list else " ").join(words), others, all_grains)
-    if matcher == "compound":
-        return _compound(text.split(), lambda *term: rule_of(*term, nodegroups, all_grains))
+    if matcher in ("compound", "nodegroup"):
+        # Like Salt, put the words of a group in its place, without parentheses.
+        words = text.split() if matcher == "compound" else [f"N@{text}"]
+        words = [one for word in words for one in (nodegroups.get(word[2:], ()) if word[:2] == "N@" else [word])]
+        return _compound(words, lambda *term: rule_of(*term, {}, all_grains))
     raise NoRule
 
 
@@ -103,14 +99,11 @@ def one_of(field, values):
 
 
 def negated(rule):
-    """Negate a rule that was built from a target. Raises :class:`NoRule`."""
+    """Return the rule that selects all other minions."""
     if "not" in rule:
         return rule["not"]
     if "field" not in rule:
         return joined("any" if "all" in rule else "all", map(negated, _parts(rule)))
-    # Salt matches a glob against a number too, but a rule does not, so its opposite would select too much.
-    if rule["op"] == "glob" and rule["field"] != "minion_id" and not re.search(r"[^\d.*?]", rule["pattern"]):
-        raise NoRule
     if rule["op"] != "in":
         return {"not": rule}
     differs = joined("all", [{"field": rule["field"], "op": "ne", "value": value} for value in rule["values"]])
@@ -130,6 +123,8 @@ def holds(rule, minion, grains):
     items = [minion] if field == "minion_id" else as_list(grain_at(grains, field.split(".")[2:]))
     if op == "glob":
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
+    if op == "like":
+        return any(fnmatch.fnmatchcase(str(item).lower(), rule["pattern"].lower()) for item in items)
     if op in ("absent", "exists") or not items:
         return op == ("exists" if items else "absent")
     if op in _COMPARISONS:
@@ -145,33 +140,25 @@ def fits(rule):
     return len(_conditions(rule)) <= MAX_CONDITIONS and _depth(rule) <= MAX_DEPTH
 
 
-def is_newer(rule: dict) -> bool:
-    """Whether the rule has ``not`` or a comparison, which releases before 0.4.0 cannot read."""
-    return rule["op"] in _COMPARISONS if "field" in rule else "not" in rule or any(map(is_newer, _parts(rule)))
+def is_understood(rule: dict) -> bool:
+    """Whether ``holds`` can evaluate a rule that somebody else may have written."""
+    return all(
+        (one["field"] in ("master", "minion_id") or one["field"].startswith(GRAINS))
+        and (one["op"] not in _COMPARISONS or (one["op"] in ("ge", "lt") and type(one["value"]) is int))
+        for one in _conditions(rule)
+    )
+
+
+def operators_in(rule: dict) -> set[str]:
+    """The rule's operators, including ``not``."""
+    if "field" in rule:
+        return {rule["op"]}
+    return {"not"}.intersection(rule).union(*map(operators_in, _parts(rule)))
 
 
 def grains_in(rule):
     """The names of the grains that the rule reads."""
     return {one["field"].split(".")[2] for one in _conditions(rule) if one["field"].startswith(GRAINS)}
-
-
-def doubtful_spellings(rule: dict, all_grains: Collection[dict]) -> Iterator[tuple[str, str]]:
-    """
-    Yield each grain and lowercase value of the rule that minions probably spell with capitals, such as ``debian``.
-
-    A rule learns the real spelling from today's minions, which is impossible if none of them has the value.
-    """
-    for one in _conditions(rule):
-        if not one["field"].startswith(GRAINS):
-            continue
-        path = one["field"].split(".")[2:]
-        seen = {str(item) for grains in all_grains for item in as_list(grain_at(grains, path))}
-        if all(item == item.lower() for item in seen):
-            continue
-        for wanted in one.get("values") or [one.get("pattern", one.get("value"))]:
-            is_lowercase = isinstance(wanted, str) and wanted.islower()
-            if is_lowercase and not any(fnmatch.fnmatchcase(item.lower(), wanted) for item in seen):
-                yield ":".join(path), wanted
 
 
 def grain_at(grains, path):
@@ -210,13 +197,15 @@ def _compound(words, rule_of_term):
         return chain("any", "or", lambda: chain("all", "and", term))
 
     def term():
-        if take("not"):
+        # Salt matches nobody if `not` is repeated or a parenthesis stays open.
+        if words[1:2] != ["not"] and take("not"):
             return negated(term())
         if take("("):
             inner = either()
-            take(")")
+            if not take(")"):
+                raise NoRule
             return inner
-        if not words:
+        if not words or words[0] in ("and", "or", "not", ")") or re.match(r"[GPIJ][^@]@", words[0]):
             raise NoRule
         word = words.pop(0)
         return rule_of_term(_MATCHERS.get(word[0]), word[2:]) if word[1:2] == "@" else rule_of_term("glob", word)
@@ -228,32 +217,37 @@ def _compound(words, rule_of_term):
 
 
 def _grain_rule(text, is_regex, all_grains):
-    """Salt compares grains as text in any letter case, so the rule also names the values that minions have."""
-    *path, pattern = text.split(":")
-    if not path or not all(key and "." not in key for key in path):
+    """Any colon may end the grain's path, so the types of today's grains decide which one does."""
+    *keys, last = text.split(":")
+
+    def values_at(path):
+        return [value for grains in all_grains if (value := grain_at(grains, path)) is not None]
+
+    def is_parent(path):
+        return {isinstance(value, dict) for value in values_at(path)} == {True}
+
+    length = next((at for at in range(1, len(keys)) if not is_parent(keys[:at])), len(keys))
+    path, pattern = keys[:length], ":".join([*keys[length:], last]).lower()
+    values = values_at(path)
+    if not (path and pattern and all(re.fullmatch(r"[A-Za-z_][\w-]*", key, re.A) for key in path)):
         raise NoRule
-    field = GRAINS + ".".join(path)
-    regex = re.compile(pattern if is_regex else fnmatch.translate(pattern), re.I)
-    globs = _globs_of_regex(pattern) if is_regex else _expand_classes(pattern)
-    items = [item for grains in all_grains for item in as_list(grain_at(grains, path))]
-    # A rule compares types too, so a value that no minion has yet needs the type of the other values.
-    types = set(map(type, items))
-    items += [int(glob) for glob in globs if int in types and glob.isdecimal()] + [True, False] * (bool in types)
-    seen = {text_of(item): item for item in items if isinstance(item, (str, int, float)) and regex.match(str(item))}
-    return _any_glob(field, globs, [item for _, item in sorted(seen.items()) if item not in globs])
+    # Salt's releases differ in how they look into mappings and lists.
+    if any(isinstance(item, dict) for value in values for item in as_list(value)):
+        raise NoRule
+    if ":" in pattern and {type(value) for value in values} != {str}:
+        raise NoRule
+    field = "minion_id" if path == ["id"] else GRAINS + ".".join(path)
+    globs = _globs_of_regex(pattern) if is_regex else [pattern]
+    return joined("any", [{"field": field, "op": "like", "pattern": glob} for glob in globs])
 
 
 def _id_globs(globs):
-    return _any_glob("minion_id", globs, [])
+    ids = [glob for glob in globs if not re.search(r"[*?]", glob)]
+    rules = [{"field": "minion_id", "op": "glob", "pattern": glob} for glob in globs if glob not in ids]
+    return joined("any", rules + ([one_of("minion_id", ids)] if ids else []))
 
 
-def _any_glob(field, globs, values):
-    values = [glob for glob in globs if not re.search(r"[*?]", glob)] + values
-    rules = [{"field": field, "op": "glob", "pattern": glob} for glob in globs if glob not in values]
-    return joined("any", rules + ([one_of(field, values)] if values else []))
-
-
-def _expand_classes(glob):
+def expand_classes(glob):
     """Expand ``web[12]`` to ``web1`` and ``web2``."""
     return _combinations(_choices(part) if part[1:] else [part] for part in re.findall(r"\[.+?\]|.", glob))
 
@@ -278,7 +272,7 @@ def _globs_of_regex(regex):
 
 
 def _choices(char_class):
-    if not re.fullmatch(r"\[(\w(-\w)?)+\]", char_class, re.ASCII):
+    if not re.fullmatch(r"\[(\w(-\w)?)+\]", char_class, re.ASCII) or fnmatch.fnmatchcase("?", char_class):
         raise NoRule
     return [char for char in map(chr, range(128)) if fnmatch.fnmatchcase(char, char_class)]
 

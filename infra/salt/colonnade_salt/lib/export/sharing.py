@@ -1,15 +1,16 @@
-"""Turns the proof of one name into the values that collections can hold."""
+"""Turns the cases of one name into the values that collections can hold."""
 
 import dataclasses
-import functools
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
-from .dimensions import MADE_UP, OTHER, Dimension
+from .dimensions import Dimension
 from .facts import grains_used
-from .ranges import range_conditions
-from .values import difference, host_of, is_mapping, merge, text_of
+from .values import difference, is_mapping, merge, text_of
+
+# With more combinations than this, dividing a mapping key by key is worth a different order of its keys.
+_MOST_COMBINATIONS = 4
 
 
 @dataclasses.dataclass
@@ -18,126 +19,84 @@ class Share:
 
     conditions: list
     value: object
-    # The only key that the value sets, if the name is divided key by key.
-    path: tuple = ()
 
 
-def find_shares(proof, name, members, generalise):
-    """
-    Return a name's shares, the paths that they cannot provide, and whether every member gets a share.
+@dataclasses.dataclass
+class Division:
+    """Shares of which a minion gets at most one, or exactly one if the division is total."""
 
-    ``members``: triples of an id, grains and a value. ``generalise``: from pairs of an id and a value to what they
-    have in common and the paths at which they differ. A value is JSON text, or None if the minion lacks the name.
-    Raises ``UnknownBoundary``.
-    """
-    found = proof["names"].get(name) or {"dimensions": [], "cells": [([], [(None, None)])]}
-    dimensions = [Dimension.of(one) for one in found["dimensions"]]
-    all_choices = choices_of(proof)
-    cells = {tuple(choices): list(pairs) for choices, pairs in found["cells"]}
-    for minion, grains, text in members:
-        chosen = ((one.choice_of(grains), all_choices[one]) for one in dimensions)
-        cells.setdefault(tuple(one if one in some else OTHER for one, some in chosen), []).append((minion, text))
-    gaps, texts = set(), {}
-    for choices, pairs in cells.items():
-        present = [(minion, text) for minion, text in pairs if text is not None]
-        value, paths = generalise(present) if len(present) == len(pairs) else (None, [()] if present else [])
-        gaps.update(paths)
-        texts[choices] = text_of(value) if present and () not in paths else None
-    leaves = _divide(texts, dimensions, all_choices, set(map(Dimension.of, proof["ordered"])))
-    shares = [Share(conditions, json.loads(text)) for conditions, text in leaves if text is not None]
-    return shares, gaps, len(shares) == len(leaves)
+    shares: list[Share]
+    is_total: bool
 
 
-def find_shares_by_key(proof: dict, name: str, members: list, generalise: Callable, joins_lists: bool) -> tuple:
-    """
-    Like ``find_shares``, but each key is divided only by its own grains, so that conditions do not multiply.
-
-    This needs a deep merge, and keys that only some minions get may end up in a different order.
-    """
-    found, parse = proof["names"][name], functools.cache(json.loads)
-    pairs = [*(pair for _, some in found["cells"] for pair in some), *((minion, text) for minion, _, text in members)]
-    samples = [(minion, parse(text)) for minion, text in dict.fromkeys(map(tuple, pairs)) if text is not None]
-    shares, gaps = [], set()
-    for path, values in _keys_in(samples, ()):
-
-        @functools.cache
-        def part(text: str | None, path: tuple = path) -> str | None:
-            value = text and parse(text)
-            for key in path:
-                if value is None or key not in value:
-                    return None
-                value = value[key]
-            return text and text_of(_nested(path, value))
-
-        cells = [(choices, [(minion, part(text)) for minion, text in some]) for choices, some in found["cells"]]
-        narrow = {**proof, "names": {name: {**found, "cells": cells}}}
-        some, missing, is_total = find_shares(narrow, name, [(*one, part(text)) for *one, text in members], generalise)
-        gaps.update(gap or path for gap in missing)
-        kinds = {(is_mapping(value), joins_lists and isinstance(value, list)) for value in values}
-        if path and is_total and len(some) > 1 and kinds in ({(False, False)}, {(False, True)}):
-            # A placeholder keeps the position of the key.
-            shares.append(Share([], _nested(path, [] if kinds == {(False, True)} else None), path))
-        shares += [Share(one.conditions, one.value, path) for one in some]
-    return shares, gaps, False
+def find_divisions(texts: dict[tuple, str | None], dimensions: list[Dimension], strategy: str) -> list[Division]:
+    """Return one division for the whole value, or one for each key. ``texts`` has the JSON, or None, by choices."""
+    whole = _division(texts, dimensions, ())
+    if strategy == "whole" or sum(len(one.conditions) > 1 for one in whole.shares) <= _MOST_COMBINATIONS:
+        return [whole]
+    by_key = list(_by_key(texts, dimensions, ()))
+    conditions = {repr(share.conditions) for one in by_key for share in one.shares}
+    return by_key if len(conditions) < len(whole.shares) else [whole]
 
 
-def _keys_in(samples: list[tuple[str, object]], path: tuple) -> Iterator[tuple[tuple, list]]:
-    """Yield the innermost paths with their values. Keys that contain an id or a grain are not told apart."""
-    if not all(
-        is_mapping(value) and value and not any(host_of(minion) in key or MADE_UP in key for key in value)
-        for minion, value in samples
-    ):
-        yield path, [value for _, value in samples]
+def _by_key(texts: dict[tuple, str | None], dimensions: list[Dimension], path: tuple) -> Iterator[Division]:
+    values = {text: json.loads(text) for text in texts.values() if text is not None}
+    if len(set(texts.values())) == 1 or not all(map(is_mapping, values.values())):
+        yield _division(texts, dimensions, path)
         return
-    for key in dict.fromkeys(key for _, value in sorted(samples, key=lambda one: -len(one[1])) for key in value):
-        yield from _keys_in([(minion, value[key]) for minion, value in samples if key in value], (*path, key))
+    if "{}" in values:
+        yield _division({choices: text and "{}" for choices, text in texts.items()}, dimensions, path)
+    for key in dict.fromkeys(key for value in sorted(values.values(), key=len, reverse=True) for key in value):
+        parts = {text: text_of(value[key]) for text, value in values.items() if key in value}
+        yield from _by_key({choices: parts.get(text) for choices, text in texts.items()}, dimensions, (*path, key))
+
+
+def _division(texts: dict[tuple, str | None], dimensions: list[Dimension], path: tuple) -> Division:
+    for at in reversed(range(len(dimensions))):
+        rest = {}
+        if all(rest.setdefault((*one[:at], *one[at + 1 :]), text) == text for one, text in texts.items()):
+            texts, dimensions = rest, [*dimensions[:at], *dimensions[at + 1 :]]
+    leaves = _divide(texts, dimensions)
+    shares = [Share(conditions, _nested(path, json.loads(text))) for conditions, text in leaves if text is not None]
+    return Division(shares, len(shares) == len(leaves))
 
 
 def _nested(path: tuple, value: object) -> object:
-    return functools.reduce(lambda inner, key: {key: inner}, reversed(path), value)
+    return {path[0]: _nested(path[1:], value)} if path else value
 
 
-def choices_of(proof):
-    """The choices that were tried, by dimension."""
-    return {Dimension.of(dimension): choices for dimension, choices in proof["choices"]}
-
-
-def _divide(texts, dimensions, all_choices, ordered):
+def _divide(texts, dimensions):
     """Return pairs of conditions and a value, splitting on a dimension only where it makes a difference."""
     if len(set(texts.values())) == 1:
         return [([], next(iter(texts.values())))]
     dimension, *others = dimensions
     groups = {}
-    for choice in dict.fromkeys(choices[0] for choices in texts):
-        inner = {rest[1:]: text for rest, text in texts.items() if rest[0] == choice}
-        leaves = _divide(inner, others, all_choices, ordered)
+    for choice in (one for one in dimension.choices if any(choices[0] == one for choices in texts)):
+        leaves = _divide({rest[1:]: text for rest, text in texts.items() if rest[0] == choice}, others)
         groups.setdefault(repr(leaves), (leaves, []))[1].append(choice)
     if len(groups) == 1:
         return leaves
-    chosen = [some for _, some in groups.values()]
-    ranges = dimension in ordered and range_conditions(dimension, chosen)
-    firsts = ranges or [dimension.condition(some, all_choices[dimension]) for some in chosen]
     return [
-        ([first, *conditions], text)
-        for first, (leaves, _) in zip(firsts, groups.values(), strict=True)
+        ([dimension.condition(chosen), *conditions], text)
+        for leaves, chosen in groups.values()
         for conditions, text in leaves
     ]
 
 
-def with_default(shares: list[Share], strategy: str) -> tuple[Share, list[Share]] | None:
+def with_default(shares: list[Share], strategy: str) -> list[Share] | None:
     """
     Make one share unconditional, like an ``else`` branch that the others override. Every member must get a share.
 
-    Returns that share and the new shares, or None if every share would leave a trace in some other's value.
+    Returns None if every share would leave a trace in some other's value.
     """
     for default in sorted(shares, key=lambda one: -_generality(one)) if shares[1:] else ():
         others = [one for one in shares if one is not default]
-        rests = [Share(one.conditions, difference(default.value, one.value, strategy), one.path) for one in others]
+        rests = [Share(one.conditions, difference(default.value, one.value, strategy)) for one in others]
         merged = [text_of(merge(default.value, rest.value, strategy)) for rest in rests]
         is_exact = merged == [text_of(one.value) for one in others]
         if is_exact and all(_covers(one.value, default.value, strategy) for one in others):
             needed = (rest for rest, text in zip(rests, merged, strict=True) if text != text_of(default.value))
-            return default, [Share([], default.value, default.path), *needed]
+            return [Share([], default.value), *needed]
     return None
 
 

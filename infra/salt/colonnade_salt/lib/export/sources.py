@@ -101,9 +101,6 @@ class Sources:
             which = f"environments {', '.join(unused)} are" if unused[1:] else f"environment {unused[0]} is"
             how = "their pillarenv" if unused[1:] else f"pillarenv={unused[0]}"
             yield f"the {which} not exported; after the switch, Colonnade's values win even with {how}"
-        if len(used) > 1:
-            text = "no rule can test a pillarenv, so check the collections of each new minion; today's minions use"
-            yield f"{text}: {', '.join(sorted(env or 'none' for env in used))}"
 
     def _find_trees(self, saltenv: str | None, pillarenv: str | None) -> list[Tree]:
         def decrypting(start: int) -> list[str]:

@@ -3,15 +3,14 @@
 import json
 import re
 
-from .plan import is_proved, names_of
-from .proof import fails_for_strangers
-from .values import merge_all, slug, text_of
+from .facts import is_reference
+from .values import leaves, merge_all, slug, text_of
 
 
 def keep_targets(plan, estate, layers, earlier):
     """Fill the collections of targets with today's values. Returns the names that no proof confirms, by warning."""
     by_file = {layer.file: layer for layer in layers}
-    unsure = {name for layer in layers if not layer.is_own for name in names_of(layer) if _varies(plan, layer, name)}
+    unsure = {name for layer in layers if not layer.is_own for name in layer.texts if _varies(layer, name)}
     left, digits = {one["id"]: one for one in earlier.of_targets}, max(2, len(str(len(estate.targets))))
     for number, (target, members) in enumerate(estate.targets.items(), 1):
         label = slug(re.sub(r"\b[A-Z]@|\\[a-z]", "", target[1])) or "all"
@@ -25,7 +24,7 @@ def keep_targets(plan, estate, layers, earlier):
             names = [name for scope, name in earlier.pillars if scope == ("collection", kept.id)]
             if kept.members == texts.keys() and "." not in kept.id.removeprefix(f"{plan.master}."):
                 files = {file for files in members.values() for file in files}
-                names += [name for file in sorted(files) for name in names_of(by_file[file]) if name not in unsure]
+                names += [name for file in sorted(files) for name in by_file[file].texts if name not in unsure]
             for name in names:
                 pairs = [(minion, texts.get(minion, {}).get(name)) for minion in sorted(kept.members)]
                 if pairs and all(text is not None for _, text in pairs):
@@ -34,18 +33,18 @@ def keep_targets(plan, estate, layers, earlier):
         plan.add(one["id"], one["name"], estate.selected(one["rule"]), one["rule"])
     plan.sort_memberships()
     plan.complete()
-    plan.add_merge_options()
     shared = {name for one in plan.collections.values() for name in one.pillars}
-    unsure |= {name for layer in layers if not layer.is_own for name in names_of(layer) if name not in shared}
+    unsure |= {name for layer in layers if not layer.is_own for name in layer.texts if name not in shared}
     advice = "the collections of an earlier export are kept, and restructure=True would replace them"
     return {f"{advice}; until then, a new minion may lack or get a wrong value for": unsure}
 
 
-def _varies(plan, layer, name):
-    if not is_proved(layer) or fails_for_strangers(layer.proof):
+def _varies(layer, name):
+    if not layer.rule or layer.is_templated:
         return True
-    shares, gaps, _ = plan.shares_of(layer, name)
-    return bool(gaps or layer.is_templated or layer.proof["causes"].get(name) or any(one.conditions for one in shares))
+    shares = [share for one in layer.divisions[name] for share in one.shares]
+    scalars = (scalar for share in shares for _, scalar in leaves(share.value, ()))
+    return any(share.conditions for share in shares) or any(map(is_reference, scalars))
 
 
 def _ids_of(target_id, label, master, collections):

@@ -1,11 +1,11 @@
-"""Checks that Colonnade can read the syntax of a plan. Releases before 0.4.0 lack some of it."""
+"""Checks that Colonnade can read the syntax of a plan. Earlier releases lack some of it."""
 
 from collections.abc import Callable
 
 from ..api import ApiError
 from .facts import grains_used
-from .plan import Plan
-from .rules import is_newer, rule_to_store
+from .plan import MERGE_OPTIONS, Plan
+from .rules import operators_in, rule_to_store
 from .values import REMOVE, leaves
 
 
@@ -14,8 +14,15 @@ def find_outdated(plan: Plan, stored_rules: dict[str, dict | None], preview: Cal
     scopes = [*(one.pillars for one in plan.collections.values()), *plan.own.values()]
     values = [value for pillars in scopes for value in pillars.values()]
     rules = (rule_to_store(one.rule, stored_rules.get(one.id)) for one in plan.collections.values() if one.rule)
+    operators = set().union(*map(operators_in, rules))
+    options = (pillars.get(MERGE_OPTIONS, {}) for pillars in scopes)
+    newest = {
+        "rules with like": "like" in operators,
+        "a default merge strategy": any(isinstance(one.get("*"), dict) for one in options),
+    }
     needs = {
-        "rules with not or a comparison": any(map(is_newer, rules)),
+        **newest,
+        "rules with not or a comparison": bool(operators & {"not", "ge", "lt"}),
         "references to grains": any(map(grains_used, values)),
         "!remove": any(scalar == REMOVE for _, scalar in leaves(values, ())),
     }
@@ -32,10 +39,10 @@ def find_outdated(plan: Plan, stored_rules: dict[str, dict | None], preview: Cal
         return next((one["detail"] for one in problems["problems"]), None)
 
     # Only the difference between two dry runs shows that the syntax is the cause.
-    condition = {"field": "minion_id", "op": "exists"}
+    condition = {"field": "minion_id", **({"op": "like", "pattern": "*"} if any(newest.values()) else {"op": "exists"})}
     rule = {"all": [plan.of_master, {"not": condition}]}
     if (why := refusal(rule)) is None or refusal(plan.of_master) is not None:
         return []
     used = " and ".join(syntax for syntax, is_used in needs.items() if is_used)
-    advice = "Upgrade every pillar-api and merger to 0.4.0 or later, then run the export again"
+    advice = "Upgrade every pillar-api and merger to the release of this module, then run the export again"
     return [f"this tree needs {used}, which an older Colonnade service cannot read. {advice}. pillar-api said: {why}"]

@@ -138,6 +138,10 @@ def keys_to_order(given, wanted):
     return None
 
 
+def words_in(text: str) -> set[str]:
+    return set(re.findall(r"\w+", text))
+
+
 def host_of(minion):
     """The fact ``colonnade:host``."""
     return minion.partition(".")[0]

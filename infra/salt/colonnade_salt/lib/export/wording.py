@@ -1,10 +1,8 @@
 """Formats the export's problems and warnings. Warnings are shortened only for a terminal."""
 
-import re
 from collections.abc import Callable, Collection, Iterable
 
 _LONGEST_LIST, _MOST_NAMED = 120, 10
-_KEYS_OF_FILE = re.compile(r" \(.*\)$", re.S)
 _HINT = "some lists are shortened: to see them in full, run the preview with --out=json or redirect it to a file"
 
 
@@ -14,6 +12,22 @@ def format_warnings(found: dict[str, Iterable[str]], is_brief: bool) -> list[str
     full = [_line(reason, subjects, ", ".join) for reason, subjects in found.items()]
     brief = [_line(reason, subjects, _shortened) for reason, subjects in found.items()]
     return [*brief, _HINT] if is_brief and brief != full else full
+
+
+def for_terminal(report: dict) -> dict:
+    """Count the collections, and give each unproved file one line."""
+
+    def line(one: dict) -> str:
+        return f"{'' if one['env'] == 'base' else one['env'] + '/'}{one['file']}:{one['line']}: {one['reason']}"
+
+    brief = {
+        **report,
+        "collections": f"{len(report['collections'])}, which --out=json lists",
+        "not_proved": list(map(line, report["not_proved"])),
+    }
+    if paths := report.get("looks_random"):
+        brief["looks_random"] = f"readable, but look random: name each in secrets= or plain=: {', '.join(paths)}"
+    return {field: value for field, value in brief.items() if value}
 
 
 def refusals_of(records: list[dict], refused: list[dict], own: dict[int, list[str]], scrubbed: Callable) -> list[str]:
@@ -56,11 +70,9 @@ def _line(reason: str, subjects: list[str], join: Callable) -> str:
 
 
 def _shortened(subjects: list[str]) -> str:
-    """Drop the keys in parentheses after each file or collection, and then the end of the list."""
-    if len(text := ", ".join(subjects)) <= _LONGEST_LIST:
-        return text
+    """Drop the end of a long list."""
     shown = []
-    for subject in (_KEYS_OF_FILE.sub("", one) for one in subjects):
+    for subject in subjects:
         if shown and len(", ".join([*shown, subject])) > _LONGEST_LIST:
             return f"{', '.join(shown)} and {len(subjects) - len(shown)} more"
         shown.append(subject)

@@ -1,0 +1,23 @@
+"""A collection that the export plans."""
+
+import dataclasses
+
+# Colonnade tells administrators about new minions that are in no collection whose name ends like this.
+NOT_PROVED = " (not proved)"
+
+
+@dataclasses.dataclass(eq=False)
+class Collection:
+    id: str
+    name: str
+    members: frozenset
+    # Without a rule, all members are listed by name.
+    rule: dict = None
+    pillars: dict = dataclasses.field(default_factory=dict)
+    # The names of the pillars from an earlier export that stay as they are.
+    untouched: set = dataclasses.field(default_factory=set)
+    # The members that stay listed by name although somebody has given the collection a rule.
+    listed: frozenset = frozenset()
+
+    def lists(self, minion: str) -> bool:
+        return minion in (self.listed if self.rule else self.members)

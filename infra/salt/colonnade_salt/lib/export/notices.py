@@ -1,0 +1,62 @@
+"""What the preview says about new minions."""
+
+import re
+from collections.abc import Iterable
+
+from ..outline import write_key, write_path
+from .estate import Estate
+from .layers import Layer
+from .plan import Plan
+from .secret_fields import Pillar
+
+
+def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
+    """The entries of ``not_proved``. An unproved top file stands for all the files."""
+    if "doubt" in top_proof:
+        found = [("top.sls", top_proof["env"], "top", *top_proof["doubt"])]
+    else:
+        found = [(_name_of(layer), *layer.file, *layer.doubt) for layer in layers if layer.doubt]
+    return [dict(zip(("file", "env", "sls", "line", "reason"), entry, strict=True)) for entry in found]
+
+
+def advise_on_new_hosts(unproved: list[dict], master: str) -> str:
+    what = "any file" if unproved[0]["sls"] == "top" else "the files under not_proved"
+    step = f"colonnade minion add {master} NEW --like EXISTING"
+    return f"A new host gets nothing from {what} until you give it the memberships of a similar one: {step}"
+
+
+def find_notices(layers: list[Layer], plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable[str]]:
+    """Map the reason of each warning to its subjects."""
+    kept = {one.id for file in plan.carried for one in plan.of_file[file] if one.rule} | plan.kept_rules
+    secrets = {pillar.name for pillar in pillars if pillar.reasons and pillar.scope[1] in kept}
+    idle = (layer for layer in layers if not (layer.members or layer.doubt or layer.is_templated))
+    unmatched = {text for layer in idle for _, text, _ in layer.targets if re.fullmatch(r"[\w.-]+", text)}
+    return {
+        "the guarantee for new minions doesn't apply until restructure=True replaces the earlier rules of": kept,
+        "those rules give new minions the secrets in": _written(secrets),
+        "no minion matches these targets (for salt-ssh, use hosts=)": unmatched,
+        "a new minion may get the keys in a different order in": _written(plan.by_key),
+    }
+
+
+def find_frozen(estate: Estate, plan: Plan, is_brief: bool) -> dict[str, Iterable[str]]:
+    """Map a warning for each file that calls functions to its pillars. On a terminal, one warning covers them all."""
+    found = {}
+    exported = {name for one in plan.collections.values() for name in one.pillars}.union(*plan.own.values())
+    for label, (functions, names) in sorted(estate.calls.items()):
+        who = "templates call functions" if is_brief else f"{label} calls {', '.join(sorted(functions))}"
+        text = f"{who}, and Colonnade keeps only today's answers"
+        if names:
+            found.setdefault(f"{text}; if they can change, add keep=", set()).update(_written(names & exported))
+        else:
+            subject = label if is_brief else "the values that it provides"
+            found.setdefault(f"{text}, so it will not notice changes to", set()).add(subject)
+    return found
+
+
+def _name_of(layer: Layer) -> str:
+    return layer.proof["name"] if layer.proof["path"] else f"{layer.file[1].replace('.', '/')}.sls"
+
+
+def _written(names: Iterable[str]) -> list[str]:
+    return [write_path((write_key(name),)) for name in names]
