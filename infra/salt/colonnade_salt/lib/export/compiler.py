@@ -14,6 +14,7 @@ import salt.pillar
 import salt.utils.entrypoints
 
 from ..masking import MASK
+from ..options import MARKER
 from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
 from .calls import calls_in, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
@@ -202,7 +203,7 @@ class Compiler(salt.pillar.Pillar):
         plain = self._decrypted(state)
         self._opened.update(changed(state, plain))
         texts = self.texts(plain)
-        kept = {str(name): _loose_text(value) for name, value in plain.items() if name not in texts}
+        kept = {str(name): _loose_text(value) for name, value in plain.items() if name not in (*texts, MARKER)}
         self._kept.update((name, text, label_of((self.tagged(env), sls))) for name, text in kept.items())
         for name, text in {**texts, **kept}.items() if self._opened or self._listed_fields else ():
             for path, scalar in leaves(json.loads(text), (write_key(name),)):
@@ -214,8 +215,8 @@ class Compiler(salt.pillar.Pillar):
         return texts, []
 
     def texts(self, pillar):
-        """Return each value as JSON, by name, except the names that match ``keep``. Raises ``NoOutline``."""
-        keep = self._order["keep"]
+        """Return each value as JSON, by name, except Colonnade's marker and ``keep``. Raises ``NoOutline``."""
+        keep = [MARKER, *self._order["keep"]]
         return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, keep)}
 
     def describe(self, fault):

@@ -104,7 +104,7 @@ def export_estate(opts, token_file, **arguments):
     if not estate.errors and not any(estate.pillars.values()):
         advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
         return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
-    layers, top_proof = ([], None) if estate.errors else _prove(opts, estate, choices, sent_grains(options))
+    layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
     if problems := listed(estate.errors) or _find_unsteady(layers):
         return _secrecy_of(estate, choices).known.masked(failed("Nothing was imported.", problems))
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
@@ -194,14 +194,14 @@ def _render(opts, sources, choices):
     return estate
 
 
-def _prove(opts, estate, choices, sent):
+def _prove(opts, sources, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
     strategy = _strategy_of(opts)
     how = {"survey": survey_grains(list(estate.grains.values()), sent), "strategy": strategy}, choices
     [top_proof] = run_proofs(estate, opts, [task_of(estate)], *how)
     if estate.errors:
         return [], None
-    if reason := _doubt_master(opts, estate):
+    if reason := _doubt_master(opts, sources, estate):
         top_proof["doubt"] = 1, reason
     groups = opts.get("nodegroups") or {}
     nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
@@ -219,14 +219,15 @@ def _words_of(group):
     return group.split() if isinstance(group, str) else list(map(str, group))
 
 
-def _doubt_master(opts, estate):
+def _doubt_master(opts, sources, estate):
     """Return the reason, if the master's settings make every file unproved."""
     strategy, renderer = opts["pillar_source_merging_strategy"], opts["renderer"]
     if strategy == "smart":
         strategy = "aggregate" if "yamlex" in renderer else "recurse"
     if strategy not in ("recurse", "overwrite"):
         return f"the master merges with the strategy {strategy}"
-    if len({minion["pillarenv"] for minion in estate.minions.values()}) > 1:
+    pillarenvs = {minion["pillarenv"] for minion in estate.minions.values() if minion["id"] != opts["id"]}
+    if sources.has_several_environments and len(pillarenvs) > 1:
         return "the minions have different pillarenvs, which no rule can test"
     if opts.get("env_order") and len({env for env, *_ in estate.targets}) > 1:
         return "the master reorders its environments with env_order"

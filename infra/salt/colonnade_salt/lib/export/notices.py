@@ -22,7 +22,7 @@ def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
 def advise_on_new_hosts(unproved: list[dict], master: str) -> str:
     what = "any file" if unproved[0]["sls"] == "top" else "the files under not_proved"
     step = f"colonnade minion add {master} NEW --like EXISTING"
-    return f"A new host gets nothing from {what} until you give it the memberships of a similar one: {step}"
+    return f"A new host gets nothing from {what}. Run {step}, then correct any values that belong to that other host."
 
 
 def find_notices(layers: list[Layer], plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable[str]]:
