@@ -635,8 +635,8 @@ def _lib_explain(__name__):
     """
     Shows where each key in a minion's effective pillar came from.
 
-    This compiles the pillar once, exactly as the master would, and records what the SLS files, Colonnade and any other
-    external pillars contributed. It then asks pillar-api which scope won each of Colonnade's keys.
+    This asks pillar-api which scope won each of Colonnade's keys. It then compiles the pillar once, exactly as the master
+    would, and records what the SLS files, Colonnade and any other external pillars contributed.
     """
 
     import salt.loader
@@ -651,9 +651,10 @@ def _lib_explain(__name__):
     def explain_pillar(opts, minion, pillarenv, saltenv, key):
         """Implement ``colonnade.explain``. Raises ``ApiError`` or ``misconfigured``."""
         options = required_options(opts, "master", "api_url", "api_token_file")
-        parts = _compile(opts, minion, pillarenv, saltenv)
         envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
+        # Ask first, because the files would fail to render for a mistyped id, and Salt would log a traceback for each.
         answer = _ask_api(options, minion, envs)
+        parts = _compile(opts, minion, pillarenv, saltenv)
         marker = parts["effective"].get(MARKER)
         keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
         if key is not None:
