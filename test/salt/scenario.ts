@@ -302,7 +302,7 @@ export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): P
   const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
   if (moduleFile.includes('extmods')) return assert.match(text, /single files cannot export/);
   const { collections } = object(value, text);
-  assert.equal(object(collections, text)['m1.sls.01-app'], 'minions: 1; pillars: from_files, nginx');
+  assert.equal(object(collections, text)['m1.sls.app'], 'minions: 1; pillars: from_files, nginx');
 }
 
 /** Checks that when the pillar cannot be compiled, the runner says so and still lists the scopes. */

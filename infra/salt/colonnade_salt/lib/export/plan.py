@@ -265,8 +265,9 @@ class Plan:
         """
         made, of_hosts = {}, [layer for layer in layers if layer.is_own]
         together = {(minion, name) for one in of_hosts for minion, values in one.members.items() for name in values}
-        if any(one.startswith(f"{self.master}.same.") and self._names.must_keep(one) for one in self._names.members):
-            together.clear()
+        for name in {name for _, name in together}:
+            holding = self._names.holding(name, f"{self.master}.same.")
+            together -= {(minion, name) for one in holding for minion in self._names.members.get(one, ())}
         for likeness in (text_of, _keys_of):
             groups = {}
             for minion, own in self.own.items():
