@@ -13,7 +13,15 @@ import type { ValueObject } from '@colonnade/value';
 import type { ArgumentSpec, Arguments, Command, OptionSpec, Options } from './command.ts';
 import { makeToken, SAVE_OPTION } from './host/token-files.ts';
 import type { Session } from './session.ts';
-import { allFields, type Columns, type Field, LIMIT_OPTION, show, showList } from './terminal/answers.ts';
+import {
+  allFields,
+  type Columns,
+  type Field,
+  LIMIT_OPTION,
+  show,
+  showList,
+  showWarned,
+} from './terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
 
@@ -174,5 +182,5 @@ export async function readModifyWrite<Name extends OperationName & `PUT ${string
   if (before === undefined) throw new Error(`${name} takes no If-Match`);
   const body = await change(before);
   const answer = await api.call(name, { params, body, headers: conditionOn(etag ?? before.etag) });
-  await show(session, answer as ValueObject, allFields);
+  await showWarned(session, answer as ValueObject);
 }

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
 import { type Answers, runWithStub } from './stub-api.ts';
 
 const MINION = '/masters/salt/minions/web-1';
@@ -129,4 +130,42 @@ test('omits the old value when a list was empty', async () => {
   const answers = { [`PUT ${MINION}`]: { body: minion } };
   const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), answers, '');
   assert.equal(notes, 'web-1 gets collections: web\n');
+});
+
+test('minion add --like copies memberships in their order, and says what it cannot copy', async () => {
+  const NEW = '/masters/salt/minions/web-2';
+  const answers = {
+    ...ANSWERS,
+    'GET /collections/linux': { body: { id: 'linux', rule: { field: 'ips', op: 'exists' } } },
+    'GET /collections/shop': { body: { id: 'shop' } },
+    'POST /pillars/search': { body: { items: [{ name: 'listen' }], next_cursor: null } },
+    [`PUT ${NEW}`]: { body: {} },
+  };
+  const run = async (flags: string, more: Answers = {}) => {
+    const ran = await runWithStub(`minion add salt web-2 ${flags}`.split(' '), { ...answers, ...more });
+    return { ...ran, changes: ran.changes.filter((one) => one.startsWith('PUT')) };
+  };
+  const unknown = await run('--like web-1');
+  assert.deepEqual(unknown.changes, [`PUT ${NEW} {"collections":["linux","shop"]}`]);
+  assert.match(unknown.notes, /web-1 also has pillars of its own, which are not copied: listen/u);
+  assert.match(unknown.notes, /even if a minion does not match their rules: linux\n/u);
+  const known = { [`GET ${NEW}`]: { etag, body: { ...minion, id: 'web-2', collections: ['mine', 'shop'] } } };
+  assert.deepEqual((await run('--like web-1', known)).changes, [
+    `PUT ${NEW} {"collections":["linux","shop","mine"]}`,
+  ]);
+  const tried = await run('--like web-1 --dry-run', known);
+  assert.deepEqual([tried.thrown, tried.changes], [undefined, []]);
+  assert.match(String((await run('--yes')).thrown), /--collection or --like/u);
+});
+
+test('a glob with a subnet gets a warning, and is still stored', async () => {
+  await using dir = await tempDir('subnet');
+  const file = path.join(dir.path, 'rule.yaml');
+  await writeFile(file, 'not: {field: ips, op: glob, pattern: 10.1.0.0/22}');
+  const { notes, changes } = await runWithStub(
+    ['collection', 'rule', 'set', 'debian', '--file', file],
+    ANSWERS,
+  );
+  assert.match(notes, /warning: the pattern for ips looks like a subnet/u);
+  assert.equal(changes.length, 1);
 });

@@ -49,6 +49,13 @@ export function defaultStrategyIn(value: Value): MergeStrategy | undefined {
   return isStrategy(entry.default) ? entry.default : undefined;
 }
 
+/** Warns of `{'*': deep}`, which has always been accepted as the entry for a pillar named `*`. */
+export function warnAboutMergeOptions({ name, value }: { name: string; value: Value }): string[] {
+  const entry = name === MERGE_OPTIONS && isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  if (!isStrategy(entry)) return [];
+  return [`'*' in ${MERGE_OPTIONS} is not a wildcard. To set a default, write '*': {default: ${entry}}`];
+}
+
 function invalidOptions(): ColonnadeError {
   const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
   const advice = `To set a default, write '*': {default: deep}`;

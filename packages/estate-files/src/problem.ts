@@ -1,10 +1,17 @@
 import type { BulkRecord } from '@colonnade/contracts';
+import type { Respelling } from '@colonnade/value';
 
 /** The reason a file was rejected. Line numbers start at 1. */
 export type Problem = { file: string; line?: number; reason: string };
 
 /** A warning that doesn't block the import. */
-export type Note = { file: string; line?: number; reason: string };
+export type Note = {
+  file: string;
+  line?: number;
+  reason: string;
+  /** Set if the note is about a scalar that is stored differently from how it is written. */
+  respelling?: Respelling;
+};
 
 /** If there are problems, the records are incomplete and should not be imported. */
 export type Converted = {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import {
+  COLLECTIONS_KEY,
   BULK_MEDIA_TYPES,
   type Effects,
   ESTATE_SOURCE,
@@ -198,7 +199,10 @@ function assertEffects(before: State, after: State, effects: Effects | undefined
     assert.ok(broken.includes(key), `the preview has missed ${key}`);
   for (const [key, difference] of differenceOf(before, after, SECRET_MASK)) {
     assert.ok(!broken.includes(key), `the preview says that ${key} breaks`);
-    const rows = effects?.changes.filter(({ minions }) => minions.includes(key)) ?? [];
+    // The model merges only values.
+    const rows = (effects?.changes ?? []).filter(
+      ({ path, minions }) => path !== COLLECTIONS_KEY && minions.includes(key),
+    );
     assert.deepEqual(Object.fromEntries(rows.map((row) => [row.path, row.after])), difference);
   }
 }

@@ -54,6 +54,39 @@ describe('a merger registers a new minion', () => {
     assert.equal((await about()).length, 1);
   });
 
+  test('with a warning until it gets the memberships that an export could not derive', async () => {
+    const put = async (id: string, collections: string[], condition = 'if-match') =>
+      plain(
+        await sendPlain(
+          world.admin,
+          'PUT',
+          `/masters/moved/minions/${id}`,
+          { collections },
+          { [condition]: '*' },
+        ),
+      );
+    const warningsOf = async (url: string) => String(plain(await world.admin.send('GET', url)).warnings);
+    const made = plain(await sendPlain(world.admin, 'POST', '/masters', { id: 'moved' }));
+    tokens.set('moved', made.token as { token: string; jti: string });
+    await sendPlain(world.admin, 'POST', '/collections', { id: 'app', name: 'app.sls (not proved)' });
+    await sendPlain(world.admin, 'POST', '/collections', { id: 'extra', name: 'extra' });
+    assert.equal((await put('db-1', [], 'if-none-match')).warnings, undefined);
+    await put('app-1', ['app'], 'if-none-match');
+    assert.equal(await warningsOf('/health'), 'undefined');
+
+    for (const id of ['app-2', 'db-2']) await register('moved', id);
+    const step = /colonnade minion add moved app-2 --like/u;
+    assert.match(await warningsOf('/masters/moved/minions/app-2'), step);
+    assert.match(await warningsOf('/health'), /^2 new minions .*: moved\/app-2, moved\/db-2\. .*--like/u);
+    assert.match(String((await put('app-2', ['extra'])).warnings), step);
+    assert.match(String((await put('app-3', [], 'if-none-match')).warnings), /--like/u);
+
+    assert.equal((await put('app-2', ['app'])).warnings, undefined);
+    assert.equal((await put('db-2', [])).warnings, undefined);
+    for (const url of ['/health', '/masters/moved/minions/db-2', '/masters/open/minions/new-1'])
+      assert.equal(await warningsOf(url), 'undefined', url);
+  });
+
   test('as a member of the collections whose rule matches its ID, from the start', async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'web', name: 'web' });
     const etag = (await world.admin.send('GET', '/collections/web')).headers.get('etag') ?? '';

@@ -22,6 +22,7 @@ import { createProgress } from '../terminal/output.ts';
 import { download } from './download.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
+import { currentNotes } from './notes.ts';
 import type { PlacedPlan } from './plan-view.ts';
 import {
   describeDrifted,
@@ -184,7 +185,7 @@ export async function sendFiles(
       ? problem
       : { ...problem, file: path.join(files.folder, placed.file), line: placed.line(field) };
   });
-  const notes = files.notes.map(
+  const notes = currentNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
   );
   const unsealed = apply === undefined ? refuseUnsealed(plan, files).slice(0, PROBLEMS_SHOWN) : [];

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Item } from '@colonnade/api-client';
+import type { Answer, Item } from '@colonnade/api-client';
 import { ColonnadeError, matchesGlob, plural, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
-import { readModifyWrite } from '../api-command.ts';
+import { conditionOn, readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -10,6 +10,7 @@ import { showTable, textOf } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
+import { readModel } from './minion-model.ts';
 
 const ARGS = {
   master: { help: 'logical master, or a glob' },
@@ -20,23 +21,40 @@ const OPTIONS = {
   'dry-run': { help: 'only list the changes, without checking them' },
   ...LOSS_OPTION,
 } as const;
+const ADD_OPTIONS = {
+  ...OPTIONS,
+  collection: { value: 'ID', repeat: true, help: 'a collection; repeatable' },
+  like: { value: 'MINION', help: 'copy the collections that this minion of the same master was added to' },
+} as const;
 const MANY =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
 
-type Given = { args: Arguments<typeof ARGS>; options: Options<typeof OPTIONS> };
+type Given = {
+  args: Arguments<typeof ARGS>;
+  options: Options<typeof OPTIONS> & { like?: string | undefined };
+};
 type Action = 'add' | 'remove';
-type Change = { master: string; id: string; etag: string; before: string[]; after: string[] };
+/** `etag` is undefined if the minion is not registered yet. */
+type Target = {
+  master: string;
+  id: string;
+  etag?: string | undefined;
+  collections: string[];
+  warnings?: string[] | undefined;
+};
+type Change = Pick<Target, 'master' | 'id' | 'etag'> & { before: string[]; after: string[] };
 
 export const MEMBERSHIPS = [
   defineCommand({
     path: 'minion add',
     summary: 'add minions to collections',
-    details: `New collections are added last, and later collections win. Use "minion set" to change the order. ${MANY}`,
+    details: `New collections are added last, and later collections win. Use "minion set" to change the order. ${MANY} With --like, the copied collections come first, and a minion that is not registered yet is registered.`,
     args: ARGS,
-    options: OPTIONS,
+    options: ADD_OPTIONS,
     examples: [
       ['minion add salt-east shop-1.example --collection shop', 'one minion'],
       [`minion add '*' 'shop-*' --collection shop --dry-run`, 'preview a glob across all masters'],
+      ['minion add salt-east shop-3.example --like shop-1.example', 'a new host of an existing role'],
       ['colonnade minion add salt-east - --collection shop < minions.txt', 'the minions in a file'],
     ],
     run: (session, given) => change(session, given, 'add'),
@@ -56,6 +74,7 @@ export const MEMBERSHIPS = [
 ];
 
 const isGlob = (text: string) => /[*?[]/u.test(text);
+const isPattern = ({ master, id }: Given['args']) => id.includes('-') || [master, ...id].some(isGlob);
 
 function apply(action: Action, before: readonly string[], named: readonly string[]): string[] {
   return action === 'add'
@@ -66,7 +85,9 @@ function apply(action: Action, before: readonly string[], named: readonly string
 function change(session: Session, given: Given, action: Action): Promise<void> {
   const { args, options } = given;
   const [id = '', ...more] = args.id;
-  if (more.length > 0 || id === '-' || isGlob(args.master + id) || options['dry-run'])
+  if (options.collection.length === 0 && options.like === undefined)
+    throw usageError('name the collections with --collection or --like');
+  if (more.length > 0 || isPattern(args) || options['dry-run'] || options.like !== undefined)
     return changeMany(session, given, action);
   const params = { master: args.master, id };
   return readModifyWrite(
@@ -89,12 +110,16 @@ function change(session: Session, given: Given, action: Action): Promise<void> {
 
 async function changeMany(session: Session, { args, options }: Given, action: Action): Promise<void> {
   const { out, json } = session;
-  const { collection, 'dry-run': dryRun, yes } = options;
+  const { collection, like, 'dry-run': dryRun, yes } = options;
   for (const id of collection) await session.api().call('GET /collections/:id', { params: { id } });
-  const minions = await selectMinions(session, args);
-  const changes = minions.flatMap(({ master, id, etag, collections: before }): Change[] => {
-    const after = apply(action, before, collection);
-    if (after.length === before.length) return [];
+  if (like !== undefined && isGlob(args.master)) throw usageError('--like needs one master, not a glob');
+  const model = like === undefined ? undefined : await readModel(session.api(), args.master, like);
+  for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
+  const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
+  const changes = minions.flatMap(({ master, id, etag, collections: before, warnings }): Change[] => {
+    const after = apply(action, [...(model?.collections ?? []), ...before], collection);
+    // Writing a minion unchanged ends the warning that it may lack collections.
+    if (etag !== undefined && warnings === undefined && after.join() === before.join()) return [];
     return [{ master, id, etag, before, after }];
   });
   if (!json)
@@ -110,10 +135,20 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
         },
         yes,
       );
-    await writeAll(session, changes);
+    await writeAll(session, changes, model !== undefined);
   }
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
+}
+
+async function readTargets(session: Session, { master, id: ids }: Given['args']): Promise<Target[]> {
+  const targets: Target[] = [];
+  for (const id of new Set(ids)) {
+    const found = await session.api().tryCall('GET /masters/:master/minions/:id', { params: { master, id } });
+    if (found === undefined) session.out.note(`${id} is not registered yet, so this also registers it`);
+    targets.push(found ?? { master, id, collections: [] });
+  }
+  return targets;
 }
 
 /** @throws ColonnadeError `not_found` if an ID or a glob matches no minion */
@@ -144,7 +179,7 @@ async function selectMinions(
   return [...new Set(chosen)].flatMap((id) => byId.get(id) ?? []);
 }
 
-async function writeAll(session: Session, changes: readonly Change[]): Promise<void> {
+async function writeAll(session: Session, changes: readonly Change[], isCopy: boolean): Promise<void> {
   if (session.review !== undefined && changes.length > 1)
     throw usageError(
       `--${session.review} takes one minion here, because each minion is a separate write; for several, use "colonnade import"`,
@@ -152,25 +187,28 @@ async function writeAll(session: Session, changes: readonly Change[]): Promise<v
   using progress = createProgress();
   for (const [done, one] of changes.entries()) {
     progress.say(`${done} of ${quantity(changes.length, 'minion')} changed`);
-    await write(session, one).catch((thrown) => {
+    const { etag, warnings = [] } = await write(session, one).catch((thrown) => {
       if (changes.length > 1)
         session.out.note(`stopped at ${one.id}, after ${done} of ${quantity(changes.length, 'minion')}`);
       throw thrown;
     });
+    if (!isCopy) for (const warning of warnings) session.out.note(`warning: ${warning}`);
+    // The model is in none of the collections that the server misses either, so confirm that by writing it unchanged.
+    else if (warnings.length > 0 && one.etag !== undefined) await write(session, { ...one, etag });
   }
 }
 
 /** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
-async function write(session: Session, one: Change): Promise<void> {
+async function write(session: Session, one: Change): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
   try {
-    await session.api().call('PUT /masters/:master/minions/:id', {
+    return await session.api().call('PUT /masters/:master/minions/:id', {
       params: { master: one.master, id: one.id },
       body: { collections: one.after },
-      headers: { 'if-match': one.etag },
+      headers: conditionOn(one.etag),
     });
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
     await sleep(1000, undefined, { signal: session.signal });
-    await write(session, one);
+    return await write(session, one);
   }
 }

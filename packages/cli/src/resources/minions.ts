@@ -4,7 +4,7 @@ import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { LIMIT_OPTION, showPages, textOf } from '../terminal/answers.ts';
+import { LIMIT_OPTION, showPages, showWarned, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
@@ -106,6 +106,7 @@ export const MINIONS = [
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
+    shows: showWarned,
   }),
   apiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',
@@ -199,6 +200,7 @@ export const MINIONS = [
     ],
     calls: 'PUT /masters/:master/minions/:id',
     mayBeMissing: true,
+    shows: showWarned,
     body: ({ options: { collection } }) => ({ collections: [...collection] }),
     effect: (before, { args: { id }, options: { collection } }) =>
       listChange([id, 'collections'], before.collections ?? [], collection),

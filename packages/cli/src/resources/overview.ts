@@ -105,6 +105,7 @@ export const OVERVIEW = [
       }
       const report = await api.call('GET /health', {});
       await show(session, report, healthFields);
+      for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
     },
   }),

@@ -5,6 +5,7 @@ import { MINION_STATES } from '../minion-states.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
+import { zWarnings } from './subscriptions.ts';
 
 /** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
 export const zMinionPut = z.strictObject({
@@ -104,7 +105,7 @@ export const MINION_OPERATIONS = [
     reviewable: true,
     params: zMinionPath,
     body: zMinionPut,
-    answer: zMinionView,
+    answer: zMinionView.extend({ warnings: zWarnings }),
     status: 201,
     otherStatus: 200,
     fields: { collections: "The minion's collections, in merge order. Later ones win." },
@@ -145,7 +146,7 @@ export const MINION_OPERATIONS = [
     summary: 'Shows one minion, and whether it has its current pillar',
     permission: 'estate:read',
     scope: 'target',
-    answer: zMinionWithStatus,
+    answer: zMinionWithStatus.extend({ warnings: zWarnings }),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('GET /masters/:master/minions/:id/history', {

@@ -33,6 +33,8 @@ const zHealthReport = z.strictObject({
   at: zTime,
   /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
+  /** What deserves a look, although it may be intended. Absent if there is nothing. */
+  warnings: z.array(z.string()).optional(),
   /**
    * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
    * and up to 0.4.0.

@@ -35,7 +35,12 @@ export function readFile(file: string, saved: string, { problems, notes }: Findi
       return refuse(undefined, 'it is empty; write "pillars: {}" if that is intended, or delete the file');
     if (!hasKeys(value)) return refuse(1, 'it must be a mapping, such as "pillars: {}"');
     for (const one of respellings)
-      notes.push({ file, line: one.line, reason: `warning: ${describeRespelling(one, 'perhaps')}` });
+      notes.push({
+        file,
+        line: one.line,
+        reason: `warning: ${describeRespelling(one, 'perhaps')}`,
+        respelling: one,
+      });
     return { file, content: value, lineOf: createLineFinder(text) };
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;

@@ -5,6 +5,8 @@ import {
   type FileScope,
   LIMITS,
   nameScope,
+  warnAboutMergeOptions,
+  warnAboutRule,
   zFileRecord,
   zFileScope,
   zPillarName,
@@ -102,11 +104,18 @@ function findScope(stem: string, first: ReadFile): FileScope {
   throw refuse(`${lower}${proper}, and it must declare its "id"`);
 }
 
-function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Findings): PlacedRecord[] {
+function recordsOf(
+  stem: string,
+  { scope, files }: ScopeFiles,
+  { problems, notes }: Findings,
+): PlacedRecord[] {
   const records: PlacedRecord[] = [];
   const holders = new Map<string, string>();
   for (const read of files) {
     const { file, content, lineOf } = read;
+    const warn = (path: readonly string[], warnings: readonly string[]) => {
+      for (const one of warnings) notes.push({ file, line: lineOf(path), reason: `warning: ${one}` });
+    };
     const isMain = isMainFile(stem, read);
     const known = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
     for (const key of keysOf(content).filter((one) => !known.includes(one))) {
@@ -118,6 +127,7 @@ function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Fin
         ? checked(read, problems, () => recordOfScope(scope, isMain ? content : {}))
         : undefined;
     if (own !== undefined) records.push({ record: own, file, line: () => undefined });
+    if (own?.kind === 'collection' && own.rule) warn(['rule'], warnAboutRule(own.rule));
     if (known.includes('schemas')) records.push(...schemaRecordsOf(scope, read, problems));
     for (const section of SECTIONS) {
       const pillars = checked(read, problems, () => sectionOf(content, section), [section]) ?? [];
@@ -126,6 +136,7 @@ function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Fin
         const name = checked(read, problems, () => checkPillar(key, form, holders.get(key)), path);
         holders.set(key, file);
         if (name === undefined) continue;
+        warn(path, warnAboutMergeOptions({ name, value: form }));
         const record = { kind: 'pillar', scope, name, form, hidden: section === 'hidden' } as const;
         records.push({
           record,

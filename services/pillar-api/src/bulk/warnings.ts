@@ -1,4 +1,10 @@
-import type { BulkRecord, Call, ImportReport } from '@colonnade/contracts';
+import {
+  type BulkRecord,
+  type Call,
+  type ImportReport,
+  warnAboutMergeOptions,
+  warnAboutRule,
+} from '@colonnade/contracts';
 import {
   canonicalText,
   describeOmission,
@@ -32,7 +38,9 @@ export function warningsOf(
     detail: describeRespelling(one, isOfSecret || 'perhaps'),
     isOfSecret,
   }));
-  if (record.kind !== 'pillar') return respelled;
+  const ofRule = record.kind === 'collection' && record.rule ? warnAboutRule(record.rule) : [];
+  if (record.kind !== 'pillar')
+    return [...ofRule.map((detail) => ({ line, detail, isOfSecret })), ...respelled];
   const isEmpty = isOfSecret && (record.value === null || record.value === '');
   const isInSecret = ({ path = [] }: Omission) => {
     if (record.outline === undefined) return isOfSecret;
@@ -45,6 +53,7 @@ export function warningsOf(
     warnAboutName(record.name),
     isEmpty ? 'the secret is empty' : undefined,
     doubtQuotedTag(record.outline),
+    ...warnAboutMergeOptions({ name: record.name, value: record.value ?? record.outline ?? null }),
   ];
   return [
     ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),

@@ -5,6 +5,7 @@ import {
   type MergeWarning,
   quantity,
   readOutline,
+  warnAboutMergeOptions,
   warnOfLongCertificates,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
@@ -85,6 +86,11 @@ export function createSurprises({ pillars: { removed, added }, fleets }: EstateC
           detail,
         })),
       );
+      // Plans and imports find this one while they read their records.
+      for (const { pillarenv, name, value } of suspectsAll ? added : [])
+        warnings.push(
+          ...warnAboutMergeOptions({ name, value }).map((detail) => ({ pillarenv, name, detail })),
+        );
       return warnings.slice(0, MOST_WARNINGS);
     },
   };

@@ -24,7 +24,7 @@ import type { Lifecycle } from './lifecycle.ts';
 import { findRuled } from './membership/settle.ts';
 
 /** The author recorded for registrations that a merger requests. */
-const REGISTRAR = 'pillar-merger';
+export const REGISTRAR = 'pillar-merger';
 
 /** The bus endpoint through which a merger registers a minion that it sees for the first time. */
 export function registerMinionRoute(parts: {

@@ -10,7 +10,9 @@ import { checkPut } from '../http/etag.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { REGISTRAR } from '../minions/register-minion.ts';
 import { addStatus, listWithStatus, withoutCause } from '../minions/states/view.ts';
+import { warnIfUnplaced } from '../minions/unplaced.ts';
 import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewMinion } from './views.ts';
@@ -51,13 +53,17 @@ export function minionRoutes(parts: Parts): readonly Route[] {
           before && viewMinion(before, await estate.incarnation()).etag,
           'register',
         );
-        const registeredBy = before?.registeredBy ?? principal.sub;
-        const record = { master, id, collections: body.collections, registeredBy };
+        const placed = { master, id, collections: body.collections };
+        const isNew = before === undefined || before.registeredBy === REGISTRAR;
+        const warned = isNew ? await warnIfUnplaced(estate.store, placed) : {};
+        // Saving such a minion unchanged confirms that it needs no other collections, so the caller becomes its registrar.
+        const confirms = before && warned.warnings !== undefined && named.join() === body.collections.join();
+        const record = { ...placed, registeredBy: !before || confirms ? principal.sub : before.registeredBy };
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
         const { clock } = await estate.submit({ door: 'membership', actor, mutations });
         const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;
         summarise(`collections: ${were}${body.collections.join(', ') || 'none'}`);
-        const view = await viewWritten(estate, record, clock);
+        const view = { ...(await viewWritten(estate, record, clock)), ...(!confirms && warned) };
         if (before !== undefined) return { status: 200, body: view };
         return { body: view, location: minionPath(record) };
       },
@@ -75,7 +81,12 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
       return shownTo(input.principal).page(input, input.query, list(filter, input.query.state));
     }),
-    implement('GET /masters/:master/minions/:id', (input) => shownTo(input.principal).get(input)),
+    implement('GET /masters/:master/minions/:id', async (input) => {
+      const answer = await shownTo(input.principal).get(input);
+      const minion = answer.body;
+      if (minion?.registered_by !== REGISTRAR) return answer;
+      return { body: { ...minion, ...(await warnIfUnplaced(estate.store, minion)) } };
+    }),
     implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
       const states = await estate.store.readStates('minions', `${master}/${id}`);
       if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');

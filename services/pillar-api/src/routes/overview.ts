@@ -8,6 +8,7 @@ import { listRecentChanges } from '../history/recent-changes.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measureImpact } from '../minions/counts.ts';
+import { watchUnplaced } from '../minions/unplaced.ts';
 import type { Parts } from './parts.ts';
 import { pillarsOf } from './pillars.ts';
 import { viewVersion } from './versions.ts';
@@ -17,6 +18,7 @@ import { viewVersion } from './versions.ts';
  */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   const countMinions = createMinionCounter(estate);
+  const warnOfUnplaced = watchUnplaced(estate.store);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
@@ -37,9 +39,12 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
         : search());
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
-    implement('GET /health', async ({ principal, call }) => ({
-      body: reportHealth(await examine(call), principal),
-    })),
+    implement('GET /health', async ({ principal, call }) => {
+      const report = reportHealth(await examine(call), principal);
+      // Without `minions`, the store is not answering.
+      const mayWarn = report.minions !== undefined && principal.access.whole.has('estate:read');
+      return { body: { ...report, ...(mayWarn && (await warnOfUnplaced())) } };
+    }),
     implement('DELETE /health/services/:name', async ({ params, call }) => {
       await forgetService(estate.store, params.name, (await examine(call)).survey?.services);
       return {};

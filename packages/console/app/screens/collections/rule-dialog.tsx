@@ -1,4 +1,5 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
+import { warnAboutRule } from '@colonnade/contracts/rules';
 import { showName, type Value } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
@@ -67,6 +68,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
           {usesInventory(draft) &&
             'Anyone who can send inventories controls which minions join and get the secrets.'}
         </small>
+        {rule && warnAboutRule(rule).map((warning) => <p key={warning}>Warning: {warning}.</p>)}
         <div class="outlook" role="status" aria-busy={!isCurrent}>
           {fault !== undefined ? (
             <p>{fault}</p>

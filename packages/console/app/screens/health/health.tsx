@@ -45,6 +45,14 @@ function Report({ report }: { report: HealthReport }) {
         {problems.map((problem) => (
           <ProblemItem key={`${problem.title} ${problem.run?.event}`} {...problem} />
         ))}
+        {report.warnings?.map((warning) => (
+          <li key={warning} class="soon">
+            <Icon name="soon" />
+            <div>
+              <p>{warning}</p>
+            </div>
+          </li>
+        ))}
       </ul>
       <Timeline report={report} keys={keys} />
       <Subscriptions />

@@ -1,0 +1,80 @@
+// An export lists the members of some collections by name, because it could not prove a rule for their files. No new
+// minion joins those by itself, so somebody has to be told.
+import { quantity } from '@colonnade/contracts';
+import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
+import type { Estate } from '../estate/estate.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
+import { visitAll } from './counts.ts';
+import { keyOf } from './reach.ts';
+import { REGISTRAR } from './register-minion.ts';
+
+type Store = Estate['store'];
+type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
+
+/** How `colonnade.export` ends the names of these collections. */
+const MARK = ' (not proved)';
+const MINIONS_NAMED = 10;
+const NONE_OF_THEM = 'none of the collections that the export could not write rules for';
+
+/** Returns the marked collections that still have no rule, and those of the masters that have members in them. */
+async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
+  const marked = (await store.listCollections()).filter(({ name, rule }) => name.endsWith(MARK) && !rule);
+  const ids = marked.map(({ id }) => id);
+  const masters: string[] = [];
+  if (ids.length === 0) return { ids, masters };
+  for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
+    if (await store.hasMinion({ masters: [id], inEach: [ids] })) masters.push(id);
+  return { ids, masters };
+}
+
+function isOutside({ ids, masters }: Awaited<ReturnType<typeof readMarked>>, minion: Minion): boolean {
+  return masters.includes(minion.master) && !minion.collections.some((id) => ids.includes(id));
+}
+
+/** Returns a warning if the minion's master has marked collections, and the minion is in none of them. */
+export async function warnIfUnplaced(store: Store, minion: Minion): Promise<{ warnings?: string[] }> {
+  const { master, id } = minion;
+  if (!isOutside(await readMarked(store, master), minion)) return {};
+  return { warnings: [`${id} is in ${NONE_OF_THEM}, so it may lack pillars. ${advise(master, id)}`] };
+}
+
+function advise(master: string, id: string): string {
+  return `Copy the memberships of a similar minion with "colonnade minion add ${master} ${id} --like OTHER".`;
+}
+
+/**
+ * Returns a function that warns of the minions that registered themselves and are in no marked collection. After its
+ * first call, it reads only the minions that have changed.
+ */
+export function watchUnplaced(store: Store): () => Promise<{ warnings?: string[] }> {
+  let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
+  return async () => {
+    const marked = await readMarked(store);
+    if (marked.masters.length === 0) return {};
+    const known = last?.marked === JSON.stringify(marked) ? last : undefined;
+    const { clock, changed } = await readChanges(store, known?.clock);
+    const keys = new Set(changed === 'all' ? [] : known?.keys);
+    const note = (minion: MinionRecord | undefined) => {
+      if (minion?.registeredBy === REGISTRAR && isOutside(marked, minion)) keys.add(keyOf(minion));
+    };
+    if (changed === 'all')
+      for (const master of marked.masters)
+        await visitAll((page) => store.listMinions({ master }, page), note);
+    else
+      for (const key of changed.filter((one) => one.startsWith('minion:'))) {
+        const minion = splitMinionKey(key.slice('minion:'.length));
+        keys.delete(keyOf(minion));
+        note(await store.getMinion(minion.master, minion.id));
+      }
+    last = { clock, marked: JSON.stringify(marked), keys };
+    if (keys.size === 0) return {};
+    const named = [...keys].sort().slice(0, MINIONS_NAMED).join(', ');
+    const more = keys.size > MINIONS_NAMED ? ` and ${keys.size - MINIONS_NAMED} more` : '';
+    const who = quantity(keys.size, 'new minion is', 'new minions are');
+    return {
+      warnings: [
+        `${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}${more}. ${advise('MASTER', 'ID')}`,
+      ],
+    };
+  };
+}
