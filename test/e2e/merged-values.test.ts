@@ -142,8 +142,8 @@ test('a default strategy merges every other mapping, and explain agrees', async 
   await write.update(pid, { '*': { default: 'deep' } });
   assert.equal(await received('agent'), '{"port":1,"tls":true}');
   assert.equal(orderedText((await explained('agent')).value ?? null), '{"port":1,"tls":true}');
-  for (const wrong of [{ '*': { default: 'recurse' } }, { agent: { default: 'deep' } }, { '*': {} }])
-    await assert.rejects(write.update(pid, wrong), /one of whole, deep/u);
+  for (const wrong of ['{"*":{"default":"recurse"}}', '{"agent":{"default":"deep"}}', '{"*":{}}'])
+    await assert.rejects(write.update(pid, parseValue(wrong)), /one of whole, deep/u);
   await colonnade(`pillar delete ${pid} --yes`);
 });
 

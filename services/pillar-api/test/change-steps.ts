@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import {
-  COLLECTIONS_KEY,
   BULK_MEDIA_TYPES,
+  COLLECTIONS_KEY,
   type Effects,
   ESTATE_SOURCE,
   EVENTS_STREAM,

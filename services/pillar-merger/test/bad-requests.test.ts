@@ -218,7 +218,10 @@ test("a plain environment that the master may read is empty if the estate doesn'
 test('a reply is canonical and matches the schema', async () => {
   const id = await master.client.sendRaw(encodeText(zBridgeRequest, JSON.parse(requestText())));
   const reply = await waitFor('the reply', () => world.admin.lpop(bridgeReplyKey('salt-1', id)));
-  assert.match(reply, /^\{"clock":\d+,"id":"[\d-]+","ok":true,"pillar":\{"role":"web"\},"v":1\}$/u);
+  assert.match(
+    reply,
+    /^\{"clock":\d+,"collections":\[\],"id":"[\d-]+","ok":true,"pillar":\{"role":"web"\},"v":1\}$/u,
+  );
 });
 
 test('MONITOR shows the token and the values of a plain master, and neither of a sealed one', async () => {
