@@ -308,7 +308,7 @@ base:
 
     def test_an_estate_of_release_0_4_loses_no_rule_reference_pillar_or_membership(self):
         files = {
-            "top.sls": "base: {'*': [plain, label, guess, tls, but, part], 'G@area:north': [north]}",
+            "top.sls": "base: {'*': [plain, label, guess, tls, but, part], 'G@area:north': [north], 'db1*': [first]}",
             "plain.sls": "motd: {text: hello}",
             "label.sls": "label: {{ grains.area }}-{{ grains.id }}",
             "guess.sls": "guess: {url: 'www.{{ grains.host }}.org', port: 1, password: Xk29fjq0Pw8sLm3Z}",
@@ -316,6 +316,7 @@ base:
             "but.sls": "listen: {https: 443 {% if grains.id != 'web1' %}, http: 80 {% endif %}}",
             "part.sls": "part: {{ 'db' if grains.id.startswith('db') else 'other' }}",
             "north.sls": "north: true",
+            "first.sls": "vrrp: {master: {{ grains.id == 'db1' }}{% if grains.id != 'db1' %}, peer: db1{% endif %}}",
         }
         north, south = ({**grains, "osrelease": "13"} for grains in (NORTH, SOUTH))
         master = Master(SETTINGS, files, {"web1": north, "web2": south, "db1": south, "db2": north})

@@ -16,7 +16,7 @@ from .layers import Layer
 from .naming import Names
 from .rules import is_understood
 from .stored import Stored
-from .values import is_mapping, leaves, text_of
+from .values import REMOVE, is_mapping, leaves, text_of
 
 
 def is_same_shape(layer: Layer, planned: list[Collection], earlier: list[str], names: Names) -> bool:
@@ -46,7 +46,7 @@ def carry_over(
         return None
 
     def refreshed(stored: Stored, name: str, path: tuple, outline: object, samples: list[tuple]) -> object:
-        """A sample is a member, its value at the path, and the values with which later collections override it."""
+        """A sample is a member, its value at the path, and what later collections or its own pillar set there."""
         has_secret = any(one[: len(path)] == path for one in stored.secret)
         if is_mapping(outline) and strategy != "whole" and all(is_mapping(value) for _, value, _ in samples):
             inner = {key: _below(key, samples) for key in outline}
@@ -60,17 +60,17 @@ def carry_over(
             return outline
         return generalise(name, pairs)[0]
 
-    for at, one in enumerate(found):
-        for name in sorted(one.untouched) if one.members else ():
-            one.untouched.remove(name)
+    def overrides(later: list[Collection], minion: str, name: str) -> list:
+        scopes = [*(names.pillars.get(one.id, {}) for one in later if minion in one.members), names.own.get(minion, {})]
+        return [pillars[name].outline for pillars in scopes if name in pillars]
+
+    for at, one in ((at, one) for at, one in enumerate(found) if one.members):
+        given, one.untouched = [name for name in layer.texts if name in one.untouched], set()
+        for name in given:
             stored, pairs = names.pillars[one.id][name], [(m, layer.members[m].get(name)) for m in sorted(one.members)]
             if any(text is None for _, text in pairs):
                 continue
-            later = [(other, names.pillars.get(other.id, {}).get(name)) for other in found[at + 1 :]]
-            samples = [
-                (minion, json.loads(text), [its.outline for other, its in later if its and minion in other.members])
-                for minion, text in pairs
-            ]
+            samples = [(minion, json.loads(text), overrides(found[at + 1 :], minion, name)) for minion, text in pairs]
             if stored.is_whole_secret:
                 one.pillars[name] = generalise(name, pairs)[0]
             else:
@@ -93,11 +93,12 @@ def selected(collection: str, estate: Estate, names: Names) -> frozenset[str]:
 
 
 def _below(key: str, samples: list[tuple]) -> list[tuple]:
-    return [
-        (minion, value[key], [one[key] for one in overrides if is_mapping(one) and key in one])
-        for minion, value, overrides in samples
-        if key in value
-    ]
+    """The samples of the members that have the key, or that remove it."""
+    found = []
+    for minion, value, overrides in samples:
+        inner = [one[key] for one in overrides if is_mapping(one) and key in one]
+        found += [(minion, value.get(key), inner)] * (key in value or REMOVE in inner)
+    return found
 
 
 def _gives(outline: object, minion: str, text: str, estate: Estate) -> bool:

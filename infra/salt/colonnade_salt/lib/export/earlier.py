@@ -56,8 +56,7 @@ class Earlier:
         self._leaving_of, self._of_files, self._sealed = (None, {}), pillars_of_files, {}
         self.names.titles = {key: one["name"] for key, one in self.collections.items()}
         for ((kind, scope), name), stored in self.pillars.items():
-            if kind == "collection":
-                self.names.pillars.setdefault(scope, {})[name] = stored
+            (self.names.pillars if kind == "collection" else self.names.own).setdefault(scope, {})[name] = stored
             self._sealed.setdefault(name, set()).update(map(keys_of, stored.secret))
 
     @property

@@ -30,6 +30,8 @@ class Names:
     # The display name of each earlier collection, and its `Stored` pillars by name.
     titles: dict[str, str] = dataclasses.field(default_factory=dict)
     pillars: dict[str, dict] = dataclasses.field(default_factory=dict)
+    # The `Stored` pillars of each minion, by name.
+    own: dict[str, dict] = dataclasses.field(default_factory=dict)
 
     def of_file(self, master: str, label: str) -> list[str]:
         """The earlier collections of an SLS that must be kept, in the order in which they apply."""
