@@ -113,6 +113,19 @@ describe("an operator's daily work", () => {
     );
   });
 
+  test('a minion gets the memberships of another one, whether or not it is registered', async () => {
+    assert.match(
+      await run('minion add east db-1 web-7 --like web-2'),
+      /db-1 +- +shop\neast +web-7 +- +shop\n/u,
+    );
+    assert.match(
+      await run('minion list east --collection shop --csv'),
+      /db-1,shop.*web-2,shop.*web-7,shop/su,
+    );
+    await run('minion remove east db-1 --collection shop');
+    await run('minion delete east web-7 --yes');
+  });
+
   test('the list of minions shows memberships by rule', async () => {
     await run('collection rule set shop --file -', 0, '{field: minion_id, op: eq, value: db-1}');
     assert.match(await run('minion list --search db-'), /BY RULE\neast +db-1 +- +\S+ +shop\n$/u);

@@ -26,7 +26,7 @@ test('a reply is canonical if its values are sorted, for any names and for reuse
     const pillar = Object.fromEntries(names.map((name, i) => [name, i % 2 === 0 ? shared : `${i}`]));
     for (const _ of ['first', 'again']) {
       const text = successText('1-2', { clock: 7, pillar });
-      assert.equal(text, canonicalText({ v: 1n, id: '1-2', ok: true, clock: 7n, pillar }));
+      assert.equal(text, canonicalText({ v: 1n, id: '1-2', ok: true, clock: 7n, collections: [], pillar }));
     }
   }
 });
