@@ -1,6 +1,6 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
 // minion joins those by itself, so somebody has to be told.
-import { quantity } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
@@ -44,11 +44,13 @@ function advise(master: string, id: string): string {
 
 /**
  * Returns a function that warns of the minions that registered themselves and are in no marked collection. After its
- * first call, it reads only the minions that have changed.
+ * first call, it reads only the minions that have changed. Concurrent callers share the work, and a store that fails
+ * becomes a warning, so that `health` still lists its problems.
  */
 export function watchUnplaced(store: Store): () => Promise<{ warnings?: string[] }> {
   let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
-  return async () => {
+  let running: Promise<{ warnings?: string[] }> | undefined;
+  const look = async () => {
     const marked = await readMarked(store);
     if (marked.masters.length === 0) return {};
     const known = last?.marked === JSON.stringify(marked) ? last : undefined;
@@ -76,5 +78,16 @@ export function watchUnplaced(store: Store): () => Promise<{ warnings?: string[]
         `${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}${more}. ${advise('MASTER', 'ID')}`,
       ],
     };
+  };
+  return () => {
+    running ??= look()
+      .catch((thrown: unknown) => {
+        if (!(thrown instanceof ColonnadeError)) throw thrown;
+        return { warnings: [`Could not check whether new minions lack collections: ${thrown.message}.`] };
+      })
+      .finally(() => {
+        running = undefined;
+      });
+    return running;
   };
 }
