@@ -53,6 +53,26 @@ export const DIFFERENCES: readonly Difference[] = [
     ],
   },
   {
+    reason: '`minion add` no longer requires --collection, because --like can replace it.',
+    tests: [
+      {
+        file: 'packages/cli/test/behaviour.long.test.ts',
+        name: 'help marks required options',
+        error: /: minion add\n/u,
+      },
+    ],
+  },
+  {
+    reason: 'Effects have more rows, for the collections that minions join and leave.',
+    tests: [
+      {
+        file: 'test/review/plans.long.test.ts',
+        name: 'plans predict what changes',
+        error: /colonnade:collections/u,
+      },
+    ],
+  },
+  {
     reason:
       "No behavior changed. The test poses as a merger and throws the release's private error class, which today's bus doesn't know.",
     tests: [

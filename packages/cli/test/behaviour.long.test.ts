@@ -129,7 +129,7 @@ describe('guarantees of every command', () => {
     const gone = await cli.pipe(['history', 'gone', '--root']);
     assert.match(gone.stderr, /base has no pillar "/u);
     for (const command of [
-      ['minion', 'add'],
+      ['minion', 'remove'],
       ['scope', 'restore'],
     ]) {
       const { stdout } = await cli.pipe([...command, '--help']);
