@@ -47,10 +47,11 @@ function advise(master: string, id: string): string {
  * first call, it reads only the minions that have changed. Concurrent callers share the work, and a store that fails
  * becomes a warning, so that `health` still lists its problems.
  */
-export function watchUnplaced(store: Store): () => Promise<{ warnings?: string[] }> {
+export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ warnings?: string[] }> {
   let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
   let running: Promise<{ warnings?: string[] }> | undefined;
   const look = async () => {
+    const { store } = estate;
     const marked = await readMarked(store);
     if (marked.masters.length === 0) return {};
     const known = last?.marked === JSON.stringify(marked) ? last : undefined;

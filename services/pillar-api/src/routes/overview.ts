@@ -18,7 +18,7 @@ import { viewVersion } from './versions.ts';
  */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   const countMinions = createMinionCounter(estate);
-  const warnOfUnplaced = watchUnplaced(estate.store);
+  const warnOfUnplaced = watchUnplaced(estate);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
