@@ -10,7 +10,7 @@ test('concurrent callers share one look, and a store that fails is a warning unt
     if (reads === 1) throw new ColonnadeError('unavailable', 'the store is down');
     return [];
   };
-  const warn = watchUnplaced({ listCollections } as never);
+  const warn = watchUnplaced({ store: { listCollections } } as never);
   for (const { warnings } of await Promise.all([warn(), warn()]))
     assert.match(String(warnings), /^Could not check .*the store is down/u);
   assert.deepEqual([await warn(), reads], [{}, 2]);
