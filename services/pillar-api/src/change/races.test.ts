@@ -137,6 +137,15 @@ const RIVALS: Record<string, { given: Change[]; rivals: [Change, Change]; reason
     rivals: [create('base', 'app', refTo('db:host')), create('a', 'db', 'none')],
     reason: 'breaks_references',
   },
+  'a new reference, and the deletion of the default strategy that its target needs': {
+    given: [
+      DB,
+      create('a', 'db', { port: 1 }),
+      create('base', 'colonnade_merge', { '*': { default: 'deep' } }),
+    ],
+    rivals: [create('a', 'app', refTo('db:host')), remove('base/colonnade_merge')],
+    reason: 'breaks_references',
+  },
   'two references that form a cycle': {
     given: [create('base', 'x', { host: 1 }), create('base', 'y', { host: 2 })],
     rivals: [create('a', 'x', refTo('y:host')), create('a', 'y', refTo('x:host'))],
