@@ -69,9 +69,10 @@ describe('the lifecycle of a minion', () => {
     assert.deepEqual([await offer({}), await offer(FACTS)], [201, 200]);
     await register('ssh-1');
     assert.deepEqual([await offer({}), await offer(FACTS)], [409, 200]);
-    await remove('ssh-1', '/inventory');
+    assert.equal((await remove('ssh-1')).status, 204);
+    assert.equal((await register('ssh-1')).status, 201);
     assert.equal(await offer(FACTS), 409);
-    await remove('ssh-1');
+    assert.equal((await remove('ssh-1')).status, 204);
   });
 
   test('goes from pending to accepted to deleted, and each step is an event with the inventory facts', async () => {
