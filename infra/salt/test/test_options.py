@@ -68,7 +68,7 @@ class Options(ModuleCase):
         for changes in (
             {"token": None, "token_file": path},
             {"password": None, "password_file": path},
-            {"identity_file": path},
+            {"token": None, "identity_file": path},
             {"sentinel": {"hosts": ["127.0.0.1:1"], "service": "x", "password_file": path}},
             *({"tls": {name: path}} for name in ("ca", "cert", "key")),
         ):
@@ -82,6 +82,11 @@ class Options(ModuleCase):
                 os.seteuid(0)
             told = getattr(caught.exception, "detail", str(caught.exception))
             self.assertIn(f"cannot be read: {path}: Permission denied (Salt runs as the user nobody", told)
+
+    def test_a_master_that_cannot_reach_its_identity_uses_its_token(self):
+        path = os.path.join(self.file("not a folder"), "identity")
+        self.assertEqual(known.master_token({"identity_file": path, "token": TOKEN}), TOKEN)
+        self.assertIn(f"identity_file cannot be read: {path}: Not a directory", self.logged())
 
     def test_a_renewed_token_file_is_read_at_the_next_compile(self):
         path = self.file("first")

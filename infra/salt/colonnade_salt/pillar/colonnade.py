@@ -1169,11 +1169,12 @@ def _lib_options(__name__):
 
     import json
     import logging
+    import os
     import re
     import time
 
     from colonnade_salt.lib.errors import misconfigured
-    from colonnade_salt.lib.files import is_missing, read_private_file, require_readable
+    from colonnade_salt.lib.files import read_private_file, require_readable, unreadable
 
     log = logging.getLogger(__name__)
 
@@ -1324,12 +1325,20 @@ def _lib_options(__name__):
         return {**sentinel, "password": read_secret(sentinel, "password", "sentinel.")}
 
     def _identity(options):
-        """Return the token that the ``colonnade_identity`` engine maintains, or None if it is missing or expired."""
+        """Return the token that the ``colonnade_identity`` engine maintains, or None if it is unavailable or expired."""
         path = options.get("identity_file")
         if path is None:
             return None
-        if is_missing(path):
+        try:
+            os.stat(path)
+        except FileNotFoundError:
             log.warning("Colonnade: there is no identity yet, because identity_file does not exist: %s", path)
+            return None
+        except OSError as error:
+            why = unreadable("identity_file", path, error)
+            if "token" not in options and "token_file" not in options:
+                raise misconfigured(why) from None
+            log.warning("Colonnade: using the master's token, because %s", why)
             return None
         try:
             found = json.loads(read_secret(options, "identity"))
