@@ -8,6 +8,7 @@ from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.secrecy import Secrecy
 from colonnade_salt.lib.export.secret_fields import Pillar
 from colonnade_salt.lib.export.stored import Stored
+from colonnade_salt.lib.export.values import field_id
 
 RANDOM = {
     "FEED_URL": "https://Zk3LmQ9xW2pRt7VbN4cYh8Ds@feed.example/12",
@@ -25,11 +26,15 @@ ORDINARY = {
 }
 
 
-def listed(value: dict, secrets: tuple = (), exempt: tuple = ()) -> list[str]:
+def marked(value: dict, secrecy: Secrecy, stored: Stored) -> Pillar:
     record = {"kind": "pillar", "tgt_type": "collection", "collection_id": "c", "name": "app", "value": value}
-    pillar = Pillar(record, Stored())
-    pillar.mark(Secrecy(Estate(), list(secrets), list(exempt)), False)
-    return plain.find_random([pillar])
+    pillar = Pillar(record, stored)
+    pillar.mark(secrecy, False)
+    return pillar
+
+
+def listed(value: dict, secrets: tuple = (), exempt: tuple = ()) -> list[str]:
+    return plain.find_random([marked(value, Secrecy(Estate(), list(secrets), list(exempt)), Stored())])
 
 
 class Plain(unittest.TestCase):
@@ -38,10 +43,20 @@ class Plain(unittest.TestCase):
         self.assertEqual(listed(value), ["app:FEED_URL", "app:login_key_sha512", "app:smtppass", "app:users:pin"])
         self.assertEqual(listed(value, ("app:smtppass",), ("app:*_*", "app:users:pin")), [])
 
+    def test_a_pointer_is_listed_if_it_looks_random(self):
+        self.assertEqual(listed({"password": "kv/x7k2m9q4w1z8", "token": "kv/db/users/shop"}), ["app:password"])
+
+    def test_a_remembered_glob_overrides_only_the_guess(self):
+        value, sealed = {"cache_token": "a", "sealed": "b", "gpg": "c"}, ("app", "sealed")
+        estate = Estate(decrypted={field_id(("app", "gpg"), "c")})
+        secrecy = Secrecy(estate, [], [], sealed=[sealed], remembered=["app"])
+        self.assertEqual(list(marked(value, secrecy, Stored(secret={sealed: {}})).fields), [sealed, ("app", "gpg")])
+        self.assertTrue(marked(value, secrecy, Stored(is_whole_secret=True)).is_whole)
+
     def test_the_next_export_of_the_same_master_remembers_plain(self):
         self.assertEqual(plain.plain_records("m1", []), [])
         _, record = plain.plain_records("m1", ["db:password"])
         stored = [{"tgt_id": record["collection_id"], "name": record["name"], "value": record["value"]}]
         with mock.patch.object(plain, "search_all", return_value=stored):
-            self.assertEqual(plain.remembered_plain({"master": "m1"}, "t", ["app"]), ["app", "db:password"])
-            self.assertEqual(plain.remembered_plain({"master": "m2"}, "t", []), [])
+            self.assertEqual(plain.remembered_plain({"master": "m1"}, "t"), ["db:password"])
+            self.assertEqual(plain.remembered_plain({"master": "m2"}, "t"), [])

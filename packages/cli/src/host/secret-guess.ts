@@ -15,9 +15,15 @@ const SWITCH = /^(|none|true|false|yes|no|on|off)$/iu;
 const SMALL_NUMBER = /^-?\d{1,3}$/u;
 const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
-/** The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. */
+/**
+ * The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. A very long word may
+ * be the secret itself.
+ */
 const POINTER =
-  /^((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+)+([#:?]\w+)?|((ref\+)?vault:|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
+  /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+)+([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
+const JOB_SETTING =
+  /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
+const STATE_NAME = /^[a-z_]+(\.[a-z_]+)+$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
   /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
@@ -45,8 +51,7 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   const last = words.at(-1) ?? '';
   if (PUBLIC_TEXT.test(text) || POINTER.test(text) || NEVER_SECRET.test(last)) return false;
   if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
-  // The name of a scheduled job, such as `renew_credentials`, says what it does rather than what it holds.
-  const names = words.filter((_, at) => at === words.length - 1 || words[at - 1] !== 'schedule');
+  const names = words.filter((_, at) => !onlyNamesJob(words, at, text));
   if (names.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
   if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);
@@ -82,4 +87,11 @@ function snakeCase(key: string): string {
     .replaceAll(/([a-z0-9])([A-Z])/gu, '$1_$2')
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/gu, '_');
+}
+
+/** A scheduled job such as `renew_credentials` may have a secret among its arguments, but not in its settings. */
+function onlyNamesJob(words: readonly string[], at: number, text: string): boolean {
+  const next = words[at + 1];
+  if (next === undefined || words[at - 1] !== 'schedule') return false;
+  return JOB_SETTING.test(next) || STATE_NAME.test(text);
 }

@@ -96,7 +96,7 @@ def export_estate(opts, token_file, **arguments):
     except ApiError as error:
         advice = f": {_REFUSALS[error.status]}" if error.status in _REFUSALS else ""
         return failed("Nothing was imported.", [f"{error}{advice}"])
-    choices.plain = remembered_plain(options, token, choices.plain)
+    remembered = remembered_plain(options, token)
     sources = Sources(opts)
     if not sources.environments:
         return failed("Nothing was imported.", [_NO_FILES])
@@ -108,7 +108,7 @@ def export_estate(opts, token_file, **arguments):
     if problems := listed(estate.errors) or _find_unsteady(layers):
         return _secrecy_of(estate, choices).known.masked(failed("Nothing was imported.", problems))
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
-    secrecy = _secrecy_of(estate, choices, layers, earlier.sealed)
+    secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
     plan, records, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     # Omit the report, because collection ids repeat the name in a form that masking would miss.
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
@@ -119,7 +119,7 @@ def export_estate(opts, token_file, **arguments):
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
     records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
     records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
-    records.extend(plain_records(options["master"], choices.plain))
+    records.extend(plain_records(options["master"], sorted({*choices.plain, *remembered})))
     send = _importer(options, token, choices.replace_secrets, secrecy.known)
     if problems := find_outdated(plan, earlier.names.rules, functools.partial(send, dry_run="true")):
         return failed("Nothing was imported.", problems)
@@ -175,10 +175,10 @@ def compare_estate(opts, **arguments):
     return _secrecy_of(estate, choices).known.masked(report) if "problems" in report else report
 
 
-def _secrecy_of(estate, choices, layers=(), sealed=()):
+def _secrecy_of(estate, choices, layers=(), sealed=(), remembered=()):
     made_up = (tuple(pair) for layer in layers for pair in layer.proof.get("samples", ()))
     values = itertools.chain(estate.values(), made_up)
-    return Secrecy(estate, choices.secrets, choices.plain, values, sealed)
+    return Secrecy(estate, choices.secrets, choices.plain, values, sealed, remembered)
 
 
 def _render(opts, sources, choices):

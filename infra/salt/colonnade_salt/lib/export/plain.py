@@ -15,11 +15,11 @@ def find_random(pillars: Iterable[Pillar]) -> list[str]:
     return sorted({write_path(path) for one in pillars if not one.is_whole for path in one.random})
 
 
-def remembered_plain(options: dict, token: str, given: list[str]) -> list[str]:
-    """The globs of ``plain=``, together with those of this master's earlier exports. Raises ``ApiError``."""
+def remembered_plain(options: dict, token: str) -> list[str]:
+    """The globs that this master's earlier exports were given in ``plain=``. Raises ``ApiError``."""
     found = search_all(options, token, {"tgt_type": "collection", "name": _PILLAR})
-    lists = (one["value"] for one in found if one["tgt_id"] == _collection_of(options["master"]))
-    return sorted({*given, *(str(glob) for globs in lists if isinstance(globs, list) for glob in globs)})
+    lists = (one.get("value") for one in found if one["tgt_id"] == _collection_of(options["master"]))
+    return [str(glob) for globs in lists if isinstance(globs, list) for glob in globs]
 
 
 def plain_records(master: str, globs: list[str]) -> list[dict]:

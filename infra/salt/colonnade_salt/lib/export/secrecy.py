@@ -19,7 +19,8 @@ class Secrecy:
     ``secrets`` and ``plain`` are globs of names or of paths. A path begins with the pillar's name.
 
     ``values`` are pairs of a name and JSON text: everything that any rendering produced. ``sealed`` has the keys of
-    the fields that are secret in Colonnade already.
+    the fields that are secret in Colonnade already. ``remembered`` has the ``plain`` of earlier exports, which
+    overrides only guesses, because somebody may have encrypted the value since.
     """
 
     def __init__(
@@ -29,18 +30,19 @@ class Secrecy:
         plain: list[str],
         values: Iterable[tuple[str, str]] = (),
         sealed: Iterable[tuple] = (),
+        remembered: Iterable[str] = (),
     ) -> None:
         self._estate, self._secrets, self._plain = estate, secrets, plain
+        self._sealed, self._remembered = set(sealed), list(remembered)
         self.known, self._used = KnownSecrets(), set()
         # Thousands of minions have mostly the same fields.
         found = (field for name, text in set(values) for field in leaves(json.loads(text), (write_key(name),)))
         fields = list({(path, repr(scalar)): (path, scalar) for path, scalar in found}.values())
         fields += [(tuple(keys), scalar) for keys, scalar in map(json.loads, estate.decrypted)]
-        sealed = set(sealed)
         for path, scalar in fields:
             keys, why = keys_of(path), self._why(path, scalar)
             is_whole = bool(self.why_whole(read_key(path[0])))
-            if is_whole or why or (keys in sealed and not self.is_plain(path)):
+            if is_whole or why or (keys in self._sealed and not self.is_plain(path)):
                 is_certain = why in (_ENCRYPTED, _NAMED) or (is_whole and len(keys) == 1)
                 self.known.add(keys[-1], readable(scalar), is_certain)
         self._secret_paths = {keys_of(path) for path, one in fields if not is_reference(one) and self.why(path, one)}
@@ -67,8 +69,12 @@ class Secrecy:
         return CONTAINS_SECRET if self.known.is_in_value(readable(scalar)) else None
 
     def is_plain(self, path: tuple) -> bool:
-        """Whether ``plain=`` names the field, a mapping above it or its pillar."""
-        return matches_any(read_key(path[0]), self._plain) or self._matches_path(path, self._plain)
+        """Whether ``plain=`` names the field, or did so in an earlier export and the field is still readable."""
+        return self.is_plain_now(path) or (self._covers(path, self._remembered) and keys_of(path) not in self._sealed)
+
+    def is_plain_now(self, path: tuple) -> bool:
+        """Whether this export's own ``plain=`` names the field."""
+        return self._covers(path, self._plain)
 
     def visible_part(self, path: tuple) -> tuple:
         """The start of a path whose keys a message may show."""
@@ -84,13 +90,18 @@ class Secrecy:
     def _why(self, path: tuple, scalar: object) -> str | None:
         if self._matches_path(path, self._secrets):
             return _NAMED
-        if self.is_plain(path):
+        if self.is_plain_now(path):
             return None
         if field_id(path, scalar) in self._estate.decrypted:
             return _ENCRYPTED
         if field_id(path, scalar) in self._estate.in_secret_files:
             return "is in a secret file"
-        return "looks like a secret" if looks_secret(keys_of(path), readable(scalar)) else None
+        is_suspect = looks_secret(keys_of(path), readable(scalar)) and not self.is_plain(path)
+        return "looks like a secret" if is_suspect else None
+
+    def _covers(self, path: tuple, globs: list[str]) -> bool:
+        """Whether a glob names the field, a mapping above it or its pillar."""
+        return matches_any(read_key(path[0]), globs) or self._matches_path(path, globs)
 
     def _matches_path(self, path: tuple, globs: list[str]) -> bool:
         globs = [glob for glob in globs if ":" in glob]

@@ -42,7 +42,7 @@ class Pillar:
             self._mark_whole(why)
         elif has_secret_key and not is_exempt:
             self._mark_whole("one of its keys contains a secret")
-        elif self.stored.is_whole_secret and not (may_open or is_exempt):
+        elif self.stored.is_whole_secret and not (may_open or secrecy.is_plain_now(self._root)):
             self._mark_whole("it is a whole secret in the estate")
         else:
             self._mark_fields(secrecy)

@@ -36,12 +36,17 @@ _PUBLIC_TEXT = re.compile(
     r"|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*",
     re.A,
 )
-# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count.
+# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. A very long word may
+# be the secret itself.
 _POINTER = re.compile(
-    r"(kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+)+([#:?]\w+)?"
-    r"|((ref\+)?vault:|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+",
+    r"(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+)+([#:?]\w+)?"
+    r"|((ref\+)?vault:(?=.*/)|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)",
     re.A,
 )
+_JOB_SETTING = re.compile(
+    r"function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner"
+)
+_STATE_NAME = re.compile(r"[a-z_]+(\.[a-z_]+)+")
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
 _EMBEDDED = re.compile(
     r"://(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
@@ -79,12 +84,11 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
         return False
     words = list(map(_snake_case, keys))
     last = words[-1]
-    if _is_public(last, text):
+    if _is_public(last, text) or _POINTER.fullmatch(text):
         return False
     if any("webhook" in word for word in words) and _URL_WITH_TOKEN.match(text):
         return True
-    # The name of a scheduled job, such as `renew_credentials`, says what it does rather than what it holds.
-    names = (word for at, word in enumerate(words) if not (0 < at < len(words) - 1 and words[at - 1] == "schedule"))
+    names = (word for at, word in enumerate(words) if not _only_names_job(words, at, text))
     if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in names):
         return True
     if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):
@@ -122,7 +126,13 @@ def readable(scalar: object) -> str:
 
 
 def _is_public(key: str, text: str) -> bool:
-    return bool(_PUBLIC_TEXT.fullmatch(text) or _POINTER.fullmatch(text) or _NEVER_SECRET.search(key))
+    return bool(_PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(key))
+
+
+def _only_names_job(words: list[str], at: int, text: str) -> bool:
+    """A scheduled job such as ``renew_credentials`` may have a secret among its arguments, but not in its settings."""
+    is_job = 0 < at < len(words) - 1 and words[at - 1] == "schedule"
+    return is_job and bool(_JOB_SETTING.fullmatch(words[at + 1]) or _STATE_NAME.fullmatch(text))
 
 
 def _holds_no_secret(text: str) -> bool:
