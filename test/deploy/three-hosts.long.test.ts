@@ -1,5 +1,6 @@
 // Follows an installation through the commands in docs/operate/install.md, docs/operate/backup.md and `--help`. Each
-// test builds on the previous one.
+// test builds on the previous one. Three hosts keep a core busy even when they are idle, so whatever works on a single
+// host is tested last.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -21,6 +22,11 @@ const SECOND_RELEASE = `'${process.execPath}' '${checkout}/scripts/release.ts' -
 echo "if (require('node:worker_threads').isMainThread) process.title = 'second ' + require('node:path').basename(process.argv[1], '.cjs');" >>second/colonnade/lib/warm-start.cjs
 tar -C second -cf - colonnade | gzip -1 >second.tar.gz`;
 
+async function assertRunsSecondRelease(host: Host, services: readonly string[]): Promise<void> {
+  const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
+  assert.deepEqual(running.trim().split('\n').sort(), services.map((name) => `second ${name}`).sort());
+}
+
 describe('an installation on three hosts', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
   let site: Site;
   let operator: Operator;
@@ -38,6 +44,11 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
   });
   const first = () => placement([a, c]);
   const scaled = () => placement([a, b], { 'pillar-merger': 4 });
+  const single = () => ({
+    hosts: [b.address],
+    url: undefined,
+    ports: { api: 443, redis: 7380, 'crypto-kms': 9082 },
+  });
 
   before(async () => {
     site = await startSite();
@@ -139,35 +150,6 @@ colonnade deploy apply --yes`);
     await site.untilSaltGets('first');
   });
 
-  test('its keys, servers and data cannot be replaced by accident', async () => {
-    await operator.refused(
-      'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
-      /is already installed, but .*root-key is missing/u,
-    );
-    const applyOther = 'colonnade deploy apply --file other/colonnade.yaml';
-    await operator.refused(
-      `mkdir other/secrets; cp secrets/root-key other/secrets; ${applyOther}`,
-      /missing in .*: admin-token, .*ca\.crt, /u,
-    );
-    assert.equal(await operator.run('ls other/secrets'), 'root-key\n');
-    await operator.refused(
-      `cp -r secrets other; echo other >other/secrets/redis-merger; ${applyOther}`,
-      /replace redis-merger on the hosts.*add --yes/u,
-    );
-    await operator.refused(
-      `openssl rand -base64 32 >other/secrets/root-key; ${applyOther}`,
-      /installed with another root key/u,
-    );
-    await operator.run('rm -r other/secrets');
-    await site.describeAs({ hosts: [b.address] });
-    await operator.refused('colonnade deploy apply', /to change that, restore a backup/u);
-    await site.describeAs({ streams: { audit_mib: 100 } });
-    await operator.refused('colonnade deploy provision', /removes something.*--shrink/u);
-    await site.describeAs(first());
-    await operator.refused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
-    await operator.run('mv kept secrets/masters');
-  });
-
   test('when the first host and its disk are lost, the others keep working and an empty host replaces it', async (t) => {
     assert.equal(await findLeader([a, b]), a);
     const takeover = await prepareTakeover(site, b);
@@ -214,6 +196,11 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await waitFor('health to see the host again', async () => !(await isNamed()), PATIENTLY);
   });
 
+  test('its servers cannot be removed by accident', async () => {
+    await site.describeAs({ hosts: [b.address] });
+    await operator.refused('colonnade deploy apply', /to change that, restore a backup/u);
+  });
+
   test('changing instances adds a merger and moves crypto-kms without restarting anything else', async () => {
     await site.describeAs(scaled());
     const applied = await operator.run('colonnade deploy apply 2>&1');
@@ -232,7 +219,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await site.untilSaltGets('second');
   });
 
-  test('an upgrade replaces every service while the API keeps responding', async () => {
+  soakTest('an upgrade replaces every service while the API keeps responding', async () => {
     await site.describeAs({ ...scaled(), release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
@@ -257,44 +244,22 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       [b, onTwo],
       [c, []],
     ] as const) {
-      const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
-      assert.deepEqual(
-        running.trim().split('\n').sort(),
-        [...everywhere, ...more].map((name) => `second ${name}`).sort(),
-      );
+      await assertRunsSecondRelease(host, [...everywhere, ...more]);
     }
   });
 
-  test('a backup can be verified, and cannot be restored by accident', async () => {
+  test('a backup can be verified, and does not replace data by accident', async () => {
     backedUp = await site.readContents(a, await findLeader([a, b]));
     await runExample('backup create backups/monday');
     await runExample('backup verify backups/monday');
     assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
-    // Earlier releases did not write row counts.
-    await operator.run('cp -r backups/monday plain; rm plain/estate-rows.json');
-    await signAgain(operator, 'plain');
-    assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
     await operator.run('colonnade pillar create later --root --value 1');
     await operator.refused('colonnade backup restore backups/monday', /has data already/u);
-    const elsewhere = 'colonnade backup restore backups/monday --file other/colonnade.yaml';
-    await operator.refused(elsewhere, /root-key is missing/u);
-    await operator.refused(
-      `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${elsewhere}`,
-      /not the root key of this backup/u,
-    );
-    await operator.refused(
-      'cp -r backups/monday bad; echo >>bad/estate.db; colonnade backup restore bad --replace --yes',
-      /damaged.*estate\.db/u,
-    );
   });
 
   test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
-    await site.describeAs({
-      hosts: [b.address],
-      url: undefined,
-      ports: { api: 443, redis: 7380, 'crypto-kms': 9082 },
-    });
+    await site.describeAs(single());
     await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-* secrets');
     await operator.run('mv hooks.d lost');
     const told = await runExample('backup restore backups/monday', '2>&1');
@@ -311,6 +276,63 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await site.assertGoesOn([b], backedUp);
+  });
+
+  test('its keys and data cannot be replaced by accident', async () => {
+    await operator.refused(
+      'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
+      /is already installed, but .*root-key is missing/u,
+    );
+    const applyOther = 'colonnade deploy apply --file other/colonnade.yaml';
+    await operator.refused(
+      `mkdir other/secrets; cp secrets/root-key other/secrets; ${applyOther}`,
+      /missing in .*: admin-token, .*ca\.crt, /u,
+    );
+    assert.equal(await operator.run('ls other/secrets'), 'root-key\n');
+    await operator.refused(
+      `cp -r secrets other; echo other >other/secrets/redis-merger; ${applyOther}`,
+      /replace redis-merger on the hosts.*add --yes/u,
+    );
+    await operator.refused(
+      `openssl rand -base64 32 >other/secrets/root-key; ${applyOther}`,
+      /installed with another root key/u,
+    );
+    await operator.run('rm -r other/secrets');
+    await site.describeAs({ ...single(), streams: { audit_mib: 100 } });
+    await operator.refused('colonnade deploy provision', /removes something.*--shrink/u);
+    await site.describeAs(single());
+    await operator.refused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
+    await operator.run('mv kept secrets/masters');
+  });
+
+  test('a backup needs its root key and its checksums, but no row counts', async () => {
+    const elsewhere = 'colonnade backup restore backups/monday --file other/colonnade.yaml';
+    await operator.refused(elsewhere, /root-key is missing/u);
+    await operator.refused(
+      `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${elsewhere}`,
+      /not the root key of this backup/u,
+    );
+    await operator.refused(
+      'cp -r backups/monday bad; echo >>bad/estate.db; colonnade backup restore bad --replace --yes',
+      /damaged.*estate\.db/u,
+    );
+    // Earlier releases did not write row counts.
+    await operator.run('cp -r backups/monday plain; rm plain/estate-rows.json');
+    await signAgain(operator, 'plain');
+    assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
+  });
+
+  test('an upgrade replaces every service on a single host', async () => {
+    await site.describeAs({ ...single(), release: 'second.tar.gz' });
+    assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted (nats|redis)/u);
+    await assertRunsSecondRelease(b, [
+      'audit-sink',
+      'crypto-kms',
+      'hook-runner',
+      'pillar-api',
+      'pillar-merger',
+    ]);
+    await site.untilSaltGets('second');
   });
 
   soakTest(
