@@ -94,6 +94,11 @@ describe('scoped roles', () => {
     assert.equal(root.status, 200, 'nothing was deleted');
   });
 
+  test('a refusal names the scope if the caller has the permission only there', async () => {
+    assert.match(textOf(await scoped.send('GET', '/health')), /metrics:read .*only within a scope/u);
+    assert.doesNotMatch(textOf(await scoped.send('GET', '/tokens')), /within a scope/u);
+  });
+
   test('root, minion and collection pillars outside the scope are each refused', async () => {
     for (const name of [OUTSIDE, `${OUTSIDE}_root`, `${OUTSIDE}_minion`]) {
       const url = `/pillars/${pids.get(name)}`;

@@ -257,7 +257,12 @@ function authorise(request: FastifyRequest): void {
   const held = scope === 'estate' ? access.whole : permissions;
   if (access.inventoriesOf !== undefined && !held.has(permission))
     throw onlyInventories(access.inventoriesOf);
-  requirePermission(held, permission);
+  const isScoped = permissions.has(permission);
+  requirePermission(
+    held,
+    permission,
+    isScoped ? 'the caller has it only within a scope, not for the whole estate' : undefined,
+  );
 }
 
 function registerRoute(
