@@ -69,7 +69,7 @@ export const FLOWS = {
     what: 'Events held up by the hook @',
     item: 'event',
     advice:
-      'The hook is still running, long after its warning timeout. Check the log of hook-runner. If it needs this long, raise its HOOK_WARN_TIMEOUT.',
+      'The hook is still running, long after its warning timeout. Check the log of hook-runner. The hook is ended at its HOOK_KILL_TIMEOUT, or when you end its process. If it needs this long, raise its HOOK_WARN_TIMEOUT.',
     // The wait begins at the hook's warning timeout.
     waitMs: 60_000,
   },

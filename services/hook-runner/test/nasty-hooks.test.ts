@@ -167,7 +167,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     };
     assert.match((await bad('#!/no/such/sh\nexit 0\n')).reason, /interpreter.*\(ENOENT\)$/u);
     assert.match((await bad('#!/\nexit 0\n')).reason, /\(EACCES\)$/u);
-    assert.match((await bad('#!/bin/sh\r\nexit 0\r\n')).reason, /\(ENOENT\)$/u);
+    assert.match((await bad('#!/bin/sh\r\nexit 0\r\n')).reason, /Windows line endings.*\(ENOENT\)$/u);
     assert.equal((await bad('\x7fELF\0\0\0')).status, 'error');
     assert.equal((await bad('#!/bin/false')).code, 1);
   });

@@ -1,5 +1,6 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { HookStatus } from '@colonnade/contracts';
@@ -100,7 +101,8 @@ export async function runHook(
     };
   };
   const child = await start(command, stdout, stderr);
-  if (child instanceof Error) return finish({ status: 'error', reason: startFault(child) });
+  if (child instanceof Error)
+    return finish({ status: 'error', reason: await startFault(child, command.file) });
   await reportStart(child, command, watch);
   const { end, why } = await supervise(child, command, onSlow, signal);
   await drain(child);
@@ -136,9 +138,12 @@ const START_FAULTS: Readonly<Record<string, string>> = {
   ELOOP: 'its symbolic links form a loop',
 };
 
-function startFault(error: Error): string {
+async function startFault(error: Error, file: string): Promise<string> {
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown';
-  return `could not be started: ${START_FAULTS[code] ?? 'system error'} (${code})`;
+  // The kernel takes the carriage return for a part of the interpreter's name.
+  const hasCrlf = code === 'ENOENT' && /^#![^\n]*\r\n/u.test(await readFile(file, 'latin1').catch(() => ''));
+  const why = hasCrlf ? 'it has Windows line endings; save it with LF' : START_FAULTS[code];
+  return `could not be started: ${why ?? 'system error'} (${code})`;
 }
 
 /**
