@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -146,14 +146,17 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   await admin('DELETE /services/away/subscription', undefined, ANY);
 });
 
-test('an event whose hook fails, while it is retried', async () => {
+test('an event whose hook fails, and a hook that loses its execute bit', async () => {
   const hook = path.join(stack.hooksDir, 'external-event', '10-fails');
   await mkdir(path.dirname(hook), { recursive: true });
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await publish(1, 'small');
   await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
   await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
+  await chmod(hook, 0o644);
+  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u);
   await rm(hook);
+  await untilGone(/is skipped/u);
 });
 
 test('certificates, tokens and a backup that are about to expire, and a master that stops sending requests', async () => {

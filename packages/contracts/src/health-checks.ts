@@ -263,6 +263,13 @@ export const HEALTH_CHECKS = {
       runbook: 'docs/operate/troubleshooting.md#hook-runner',
     },
   },
+  skipped_hook: {
+    kind: 'hook',
+    needs: ['vitals'],
+    when: "an event's folder has a program that hook-runner may not execute, or a link to nothing",
+    alert: 'HookIsSkipped',
+    summary: 'The hook @ is skipped, because it is not executable.',
+  },
   failed_events: {
     kind: 'hook',
     needs: ['hook-runner'],

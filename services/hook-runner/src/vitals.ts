@@ -7,23 +7,31 @@ import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { HOOK_EVENT_NAMES } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
+import { findSkippedHooks } from './run/skipped-hooks.ts';
 
 export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<OwnVitals>;
+
+const MOST_SKIPPED = 20;
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
 /** Creates a function that collects the runner's vitals for `colonnade health`. */
 export function createRunnerVitals(config: Config): ReadVitals {
   const readOfHost = createVitalsReader({ folders: [config.stateDir] });
-  const digestHooks = createHooksDigest(config);
+  const inspectHooks = createHooksInspector(config);
   return async (role, can_lead) => {
-    const [ofHost, hooks_digest] = await Promise.all([readOfHost(), digestHooks()]);
-    return { ...ofHost, hook_runner: { role, can_lead, hooks_digest } };
+    const [ofHost, hooks] = await Promise.all([readOfHost(), inspectHooks()]);
+    return { ...ofHost, hook_runner: { role, can_lead, ...hooks } };
   };
 }
 
-/** Creates a function that hashes the names and contents of the enabled hooks, so that hosts can be compared. */
-function createHooksDigest({ hooksDir, ignoredSuffixes }: Config): () => Promise<string> {
+type HookVitals = { hooks_digest: string; skipped_hooks: string[] };
+
+/**
+ * Creates a function that hashes the names and contents of the enabled hooks, so that hosts can be compared, and lists
+ * the hooks that are skipped.
+ */
+function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Promise<HookVitals> {
   // A hook can be a large binary, so reread it only when it changes.
   const known = new Map<string, { version: string; digest: Promise<string> }>();
   const digestOf = async (file: string): Promise<string> => {
@@ -34,15 +42,24 @@ function createHooksDigest({ hooksDir, ignoredSuffixes }: Config): () => Promise
     known.set(file, entry);
     return await entry.digest;
   };
-  const describe = async (event: string) => {
-    const { hooks } = await listHooks(path.join(hooksDir, event), ignoredSuffixes);
-    return await Promise.all(
+  const inspect = async (event: string) => {
+    const folder = path.join(hooksDir, event);
+    const { hooks, ignored } = await listHooks(folder, ignoredSuffixes);
+    const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await digestOf(file).catch(() => '')]),
     );
+    const skipped = (await findSkippedHooks(folder, ignored)).map((name) => `${event}/${name}`);
+    return { enabled, skipped };
   };
   return async () => {
-    const all = await Promise.all(HOOK_EVENT_NAMES.map((event) => describe(event).catch(() => [[event]])));
-    return createHash('sha256').update(JSON.stringify(all.flat())).digest('hex');
+    const all = await Promise.all(
+      HOOK_EVENT_NAMES.map((event) => inspect(event).catch(() => ({ enabled: [[event]], skipped: [] }))),
+    );
+    const described = JSON.stringify(all.flatMap(({ enabled }) => enabled));
+    return {
+      hooks_digest: createHash('sha256').update(described).digest('hex'),
+      skipped_hooks: all.flatMap(({ skipped }) => skipped).slice(0, MOST_SKIPPED),
+    };
   };
 }
 

@@ -29,7 +29,7 @@ import type { StateEvidence } from '../minions/states/evidence.ts';
 import type { Events } from '../telemetry.ts';
 import { readBacklogs } from './backlogs.ts';
 import { watchReferences } from './broken-references.ts';
-import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
+import { findHookProblems, judgeFailedEvents, judgeSkippedHooks } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
 import { judgeDisk, judgeDisks, judgeUnreadable } from './judge-disks.ts';
@@ -180,6 +180,7 @@ async function examineSurvey(
     ...judgeBridgeKeys(vitals),
     ...judgeIssuers(vitals),
     ...judgeFailedEvents(vitals),
+    ...judgeSkippedHooks(vitals),
     ...judgeDisks(vitals),
     ...judgeUnreadable(vitals),
     ...judgeOwnCertificates([...vitals, notes]),

@@ -29,7 +29,8 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const { events } = await bus.request(hooksList, {}, call);
   // A hook that vetoes a deletion is doing its job.
   const used = events.filter(
-    ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
+    ({ event, hooks, fault }) =>
+      fault !== undefined || (hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event)),
   );
   const histories = await Promise.all(
     used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
@@ -44,6 +45,19 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
   return [...problems, last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
+}
+
+/** Reports hooks that never fail because they never run, which also means that they veto nothing. */
+export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): Finding[] {
+  const skipped = vitals.flatMap(({ host, hook_runner }) =>
+    (hook_runner?.skipped_hooks ?? []).map((hook) => ({ hook, host })),
+  );
+  return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, seen]) => {
+    const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
+    const title = `The hook ${hook} is skipped, because it is not executable`;
+    const detail = `Run chmod +x on it, or repair its link, on ${hosts}. If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file.`;
+    return { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
+  });
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */

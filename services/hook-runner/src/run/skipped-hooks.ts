@@ -1,0 +1,37 @@
+import { lstat, open, stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { Ignored } from './list-hooks.ts';
+
+const PROGRAM_STARTS = ['#!', '\x7fELF'];
+
+/**
+ * Picks the ignored entries that were probably meant to run: programs without their execute bit, and links to nothing.
+ * Notes, data and the empty file that turns off a built-in hook are left out.
+ */
+export async function findSkippedHooks(folder: string, ignored: readonly Ignored[]): Promise<string[]> {
+  const skipped = await Promise.all(
+    ignored.map(async ({ name, why }) => {
+      if (why === 'suffix' || name.startsWith('.')) return [];
+      const file = path.join(folder, name);
+      const isSkipped = why === 'not executable' ? mayBeProgram(file) : isBrokenLink(file);
+      return (await isSkipped) ? name : [];
+    }),
+  );
+  return skipped.flat();
+}
+
+/** A file that the runner may not even read counts, because it may be another user's hook. */
+async function mayBeProgram(file: string): Promise<boolean> {
+  try {
+    await using handle = await open(file, 'r');
+    const start = (await handle.read(Buffer.alloc(4), 0, 4, 0)).buffer.toString('latin1');
+    return PROGRAM_STARTS.some((one) => start.startsWith(one));
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}
+
+async function isBrokenLink(file: string): Promise<boolean> {
+  const [link, target] = await Promise.allSettled([lstat(file), stat(file)]);
+  return link.status === 'fulfilled' && target.status === 'rejected';
+}
