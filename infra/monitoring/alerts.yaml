@@ -355,6 +355,13 @@ groups:
         annotations:
           summary: "A hook of {{ $labels.event }} failed."
           runbook: docs/operate/troubleshooting.md#hook-runner
+      - alert: HookIsSkipped
+        expr: max by (about) (colonnade_health_problem{check="skipped_hook"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The hook {{ $labels.about }} is skipped, because it is not executable."
+          runbook: docs/reference/health.md
       - alert: EventHooksFail
         expr: max by (about) (colonnade_health_problem{check="failed_events"})
         for: 2m
