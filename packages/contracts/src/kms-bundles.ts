@@ -1,7 +1,7 @@
 // A bundle holds the secrets of one scope, encrypted together. A merger caches it, but must get its key from crypto-kms
 // for every merge.
 import { z } from 'zod';
-import { int } from './codec.ts';
+import { int, writeJson } from './codec.ts';
 import { batchOf, defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
 import { kmsOpenForMerger, zOpenContext } from './kms.ts';
 import { LIMITS } from './limits.ts';
@@ -28,12 +28,6 @@ export const kmsBundle = defineEndpoint({
   /** `sealed_b64`: nonce, ciphertext and tag of AES-256-GCM over the JSON list of the values. */
   response: z.strictObject({ label: zBundleLabel, sealed_b64: z.string() }),
 });
-
-/**
- * Serializes a message that has no pillar values, and therefore only integer numbers. The receiver still validates it
- * against the schema.
- */
-const writeJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
 
 /**
  * Records merges in the audit log, then returns the keys for their bundles. Each merge is allowed or refused

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from './codec.ts';
+import { int, writeJson } from './codec.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { LIMITS } from './limits.ts';
 
@@ -31,6 +31,7 @@ export const estateNoteOutcomes = defineEndpoint({
   subject: subjectOf('estate', 'note-outcomes'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
+  wire: { writeRequest: writeJson },
   request: z.object({
     outcomes: z.array(zMinionOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),

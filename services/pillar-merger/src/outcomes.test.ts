@@ -43,8 +43,8 @@ test("each minion's newest outcome is sent once, with the kind of its failure", 
   await outcomes.sendIfDue();
   await outcomes.sendIfDue();
   assert.deepEqual(take(), [
-    ...['fixed 7', 'reference data', 'secret data', 'large data'],
-    ...['outage passing', 'denied refusal', 'late passing', 'lost passing'],
+    ...['denied refusal', 'fixed 7', 'large data', 'late passing'],
+    ...['lost passing', 'outage passing', 'reference data', 'secret data'],
   ]);
   assert.deepEqual(masters, ['m1', 'm2']);
 });

@@ -68,7 +68,8 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
 
   async function send(budgetMs = BUDGET_MS): Promise<void> {
     const beganMs = nowMs();
-    const all = [...unsent];
+    // In key order, each part touches few of the store's pages.
+    const all = [...unsent].sort(([a], [b]) => (a < b ? -1 : 1));
     if (all.length === 0 && served.size > 0) await sendPart([], budgetMs);
     for (let at = 0; at < all.length; at += LIMITS.pageRows)
       await sendPart(all.slice(at, at + LIMITS.pageRows), budgetMs);
