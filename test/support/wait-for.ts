@@ -7,7 +7,7 @@ export type WaitOptions = {
    * machines.
    */
   limitMs?: number;
-  /** The pause between attempts, in milliseconds. By default, it grows from 25 to 200 if they are costly. */
+  /** The pause between attempts, in milliseconds. */
   everyMs?: number;
 };
 
@@ -18,15 +18,12 @@ export type WaitOptions = {
 export async function waitFor<T>(
   what: string,
   condition: () => T | Promise<T>,
-  { limitMs = 30_000, everyMs }: WaitOptions = {},
+  { limitMs = 30_000, everyMs = 25 }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const deadline = Date.now() + limitMs;
-  const startMs = performance.now();
-  let fastestMs = Number.POSITIVE_INFINITY;
   let last = 'nothing';
   let cause: unknown;
   do {
-    const attemptMs = performance.now();
     try {
       const result = await condition();
       if (result) return result;
@@ -36,17 +33,7 @@ export async function waitFor<T>(
       last = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
       cause = error;
     }
-    const nowMs = performance.now();
-    fastestMs = Math.min(fastestMs, nowMs - attemptMs);
-    await delay(everyMs ?? choosePauseMs(fastestMs, nowMs - startMs));
+    await delay(everyMs);
   } while (Date.now() < deadline);
   throw new Error(`waited ${limitMs} ms for ${what}; the last look gave ${last}`, { cause });
-}
-
-/**
- * Polling the API every 25 ms takes a third of a core, so costly attempts are spaced out, but by no more than a
- * twentieth of the wait so far. The fastest attempt stands for their cost, because load only makes the others slower.
- */
-function choosePauseMs(fastestMs: number, waitedMs: number): number {
-  return Math.max(25, Math.min(20 * fastestMs, waitedMs / 20, 200));
 }
