@@ -58,7 +58,8 @@ export async function openTab(browser: Browser, url: string) {
     button,
     /** Finds the first list row that contains `text`. */
     row: (text: string | RegExp) => page.locator('.list [role=option]', { hasText: text }).first(),
-    sees: (text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor(),
+    sees: (text: string | RegExp, options?: { timeout: number }) =>
+      page.getByText(text).filter({ visible: true }).first().waitFor(options),
     /** Opens a screen from scratch without reloading the page. */
     async go(screen: string) {
       await page.evaluate("location.hash = '#/nowhere'");

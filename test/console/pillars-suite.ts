@@ -388,11 +388,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('Its last request failed, so it got no pillar.');
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
-      await tab.page
-        .getByText('Everything is working')
-        .filter({ visible: true })
-        .first()
-        .waitFor(FEW_SURVEYS);
+      await tab.sees('Everything is working', FEW_SURVEYS);
       for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
         await ask('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
