@@ -18,6 +18,8 @@ export type SendOptions = {
   post: (body: Uint8Array) => Promise<Answer>;
   throttle: Throttle;
   initialBackoffMs: number;
+  /** Set if the caller can send a rejected event again, so that many rejections in a row need not count as an outage. */
+  trustsEmptyList?: true;
   onAnswer: (answer: string) => void;
   onFailure: (error: ColonnadeError, attempt: number) => void;
   onSuccess: () => void;
@@ -50,7 +52,7 @@ export function createListSender(given: SendOptions): SendList {
     },
   };
   const listProbes = (item: Item, list: readonly Item[]): Item[][] => {
-    const isDoubted = refusedInARow >= DOUBTED_AFTER;
+    const isDoubted = !given.trustsEmptyList && refusedInARow >= DOUBTED_AFTER;
     const others = isDoubted || lastDelivered === undefined ? list.filter((one) => one !== item) : [];
     // Try a different event after each failure, because this one may be bad too.
     const other = others.at(-1 - (failures % Math.max(others.length, 1)));

@@ -143,6 +143,14 @@ describe('colonnade audit with rotated and compressed files', () => {
     assert.match(stderr, /sequences 1 to 20 are not/u);
   });
 
+  test('replay counts the records that the webhook rejects, even if that is all of them', async (t) => {
+    webhook.behave((sent, response) => void (sent.length > 0 && response.writeHead(422).end()));
+    t.after(() => webhook.behave(undefined));
+    const { code, stdout, stderr } = await replay(['--from-seq', '1', '--to-seq', '4', '--tries', '1']);
+    assert.equal(code, 8, stderr);
+    assert.equal(JSON.parse(stdout).refused, 4);
+  });
+
   test('refuses a --since that is later than --until', async () => {
     const { code, stderr } = await cli.pipe([
       ...['audit', 'find', '--log', log, '--since', '1m', '--until', '5m'],

@@ -201,8 +201,15 @@ function createSender({ note }: Import, poster: ReloadingPoster): SendList {
       );
     note(`try ${attempt}: ${message}`);
   };
-  const pace = { throttle: createThrottle(100, 100), initialBackoffMs: 500 };
-  return createListSender({ ...pace, post: poster.post, onFailure, onAnswer() {}, onSuccess() {} });
+  return createListSender({
+    post: poster.post,
+    throttle: createThrottle(100, 100),
+    initialBackoffMs: 500,
+    trustsEmptyList: true,
+    onFailure,
+    onAnswer() {},
+    onSuccess() {},
+  });
 }
 
 /**

@@ -77,6 +77,7 @@ export const auditReplay = defineCommand({
       post: poster.post,
       throttle: createThrottle(countOf('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
+      trustsEmptyList: true,
       onAnswer: () => {},
       onSuccess: () => {},
       onFailure: (error: ColonnadeError, attempt: number) => {
