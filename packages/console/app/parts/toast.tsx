@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
 import { refresh } from '../api/load.ts';
 import { writeEach } from '../api/write.ts';
@@ -62,7 +62,8 @@ async function undoAll(undos: readonly Write[]): Promise<void> {
 export function Toast() {
   const { text, undo = [], link } = message.value ?? {};
   const undos = [undo].flat();
-  useEffect(() => {
+  // The previous message's timer must stop before it can dismiss this one.
+  useLayoutEffect(() => {
     // Keep the toast open while it is hovered or focused.
     const timer = setInterval(
       () => document.querySelector('.toast:is(:hover, :focus-within)') ?? dismiss(),
