@@ -3,10 +3,12 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
-const executablePath = (process.env.PATH ?? '')
-  .split(path.delimiter)
-  .flatMap((dir) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => path.join(dir, name)))
-  .find(existsSync);
+/** The headless shell comes first, because the full browser spends CPU time on its toolbars even when it is headless. */
+const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
+const folders = (process.env.PATH ?? '').split(path.delimiter);
+const executablePath = BROWSERS.flatMap((name) => folders.map((dir) => path.join(dir, name))).find(
+  existsSync,
+);
 
 /** The reason to skip browser tests, or false if they can run. */
 export const withoutBrowser = executablePath === undefined && 'there is no chromium on PATH';
