@@ -157,6 +157,11 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u);
   await rm(hook);
   await untilGone(/is skipped/u);
+  const folder = path.join(stack.hooksDir, 'tls-rotated');
+  await rm(folder, { recursive: true, force: true });
+  await writeFile(folder, '');
+  await untilNamed('hook', /cannot read the hooks of tls-rotated/u);
+  await rm(folder);
 });
 
 test('certificates, tokens and a backup that are about to expire, and a master that stops sending requests', async () => {

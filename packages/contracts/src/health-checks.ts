@@ -253,7 +253,7 @@ export const HEALTH_CHECKS = {
     kind: 'hook',
     needs: ['hook-runner'],
     limits: { pastMs: DAY_MS },
-    when: "a hook failed within the last {pastMs} and hasn't succeeded since",
+    when: "a hook failed within the last {pastMs} and hasn't succeeded since, or an event's folder is unreadable",
     alert: 'HookFails',
     summary: 'A hook of @ failed.',
     rule: {

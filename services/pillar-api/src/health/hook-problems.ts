@@ -4,6 +4,7 @@ import {
   clipText,
   type Finding,
   HEALTH_CHECKS,
+  type HookFolder,
   hooksGenerations,
   hooksHistory,
   hooksList,
@@ -29,13 +30,12 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const { events } = await bus.request(hooksList, {}, call);
   // A hook that vetoes a deletion is doing its job.
   const used = events.filter(
-    ({ event, hooks, fault }) =>
-      fault !== undefined || (hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event)),
+    ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
   );
   const histories = await Promise.all(
     used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
   );
-  const problems = histories.flatMap(({ runs }) => judgeRuns(runs));
+  const problems = [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
   const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
@@ -76,6 +76,13 @@ export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>
     findings.push({ check: 'failed_events', about: 'given up', problem: { urgency: 'now', title, detail } });
   }
   return findings;
+}
+
+function judgeFolder({ event, fault }: HookFolder): Finding[] {
+  if (fault === undefined) return [];
+  const title = `hook-runner cannot read the hooks of ${event}`;
+  const detail = `Every run of this event fails. Check that hooks.d/${event} is a folder that hook-runner may read.`;
+  return [{ check: 'hook', about: event, problem: { urgency: 'now', title, detail } }];
 }
 
 /** @param runs the runs of one event, newest first */
