@@ -128,6 +128,10 @@ class Rules(unittest.TestCase):
         }.items():
             self.assertEqual(self.members(text), members, text)
 
+    def test_a_bracket_in_a_stored_glob_is_literal(self):
+        rule = {"field": "minion_id", "op": "glob", "pattern": "[ab]*"}
+        self.assertEqual([rules.holds(rule, minion, {}) for minion in ("a1", "[ab]1")], [False, True])
+
     def test_a_negated_target_fits_into_a_rule_along_with_another(self):
         self.assertTrue(rules.fits(rules.for_master("m", rules.rule_of("compound", "* and not db* or db1", {}, ()))))
 

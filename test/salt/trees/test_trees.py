@@ -37,6 +37,10 @@ UNPROVED = {
         "b4: 1\n{% if grains.area == 'west' %}{% import_yaml 'map.yaml' as map %}{% endif %}",
         "2: uses the filter random in map.yaml:1",
     ),
+    "loading": (
+        "{% import 'area.jinja' as m %}{% set m = m.area | load_text %}b6: {{ m[0] }}",
+        "1: exports a grain from a module in area.jinja:1",
+    ),
     "including": ("include: [subnet]", "1: includes the unproved subnet"),
 }
 
@@ -79,9 +83,10 @@ class Trees(unittest.TestCase):
 
     def test_each_file_that_is_not_understood_is_listed_in_a_short_preview_and_gets_no_rule(self):
         files = {f"{name}.sls": text for name, (text, _) in UNPROVED.items()}
-        files.update({f"plain{number}.sls": f"plain{number}: 1" for number in range(26)})
+        files.update({f"plain{number}.sls": f"plain{number}: 1" for number in range(25)})
         top = {"base": {"*": [name.removesuffix(".sls") for name in files], "S@192.0.2.0/24": ["subnet"]}}
         files.update({"top.sls": json.dumps(top), "subnet.sls": "b5: 1", "map.yaml": "{{ [1, 2] | random }}"})
+        files["area.jinja"] = "{% set area = grains.area %}"
         grains = {**NORTH, "mem_total": 4000, "osrelease": "12", "ipv4": []}
         master = Master(SETTINGS, files, {"web1": grains}, sent=["area", "mem_total"])
         with mock.patch.object(sys.stdout, "isatty", return_value=True):
@@ -90,7 +95,7 @@ class Trees(unittest.TestCase):
         self.assertEqual(report["not_proved"], [*lines, "subnet.sls:1: no rule fits its target"])
         self.assertLess(len(salt.output.out_format(report, "nested", {**master.opts, "color": False}).split()), 300)
         self.assertIn(f"colonnade minion add {master.id} NEW --like EXISTING", report["new_hosts"])
-        self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(26)})
+        self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(25)})
         self.assertEqual(master.call("GET", f"/collections/{master.id}.sls.options")["name"], "options (not proved)")
 
     def test_tests_of_the_id_and_grain_targets_become_exact_rules(self):
@@ -130,10 +135,13 @@ backup:
 
     def test_files_that_salt_may_combine_differently_are_listed(self):
         files = {
-            "top.sls": "base: {'*': [common, anchor, secret], 'web*': [a, b, again, extending, late], 'db*': [b, a]}",
+            "top.sls": "base: {'*': [common, anchor, secret], 'web*': [a, b, again, extending, late], 'db*': [b, a], "
+            "'mail*': [c], 'm*': [d], 'mx*': [c]}",
             "common.sls": "motd: hello",
             "a.sls": "winner: a\nmotd: bye",
             "b.sls": "winner: b",
+            "c.sls": "three: {b: 1}",
+            "d.sls": "three: &shared {a: 1}\nfour: *shared",
             "again.sls": "include: [common]",
             "anchor.sls": "one: &shared {a: 1}\ntwo: *shared",
             "extending.sls": "one: {a: 2}",
@@ -149,9 +157,11 @@ backup:
             "again.sls": "1: includes common a second time",
             "extending.sls": "1: extends a YAML anchor of anchor",
             "late.sls": "1: uses opts",
+            "d.sls": "1: has a YAML anchor that c may extend",
         }
         self.assertEqual(unproved_of(report), reasons)
-        self.assert_guarantee(master, report, "web7", NORTH)
+        for minion in ("web7", "mx1"):
+            self.assert_guarantee(master, report, minion, NORTH)
         with (master.folder / "master").open("r+") as file:
             config = {**json.load(file), "pillar_source_merging_strategy": "aggregate"}
             file.seek(0)
@@ -326,6 +336,7 @@ base:
         self.assertEqual(master.state(), before, report)
         self.assertRegex(report["warnings"][0], "doesn't apply until restructure=True.*guess.*tls.*north")
         self.assertEqual(report["warnings"][1], "those rules give new minions the secrets in: guess")
+        self.assertRegex(report["new_hosts"], "^Apart from the earlier rules that stay")
 
         master.write({"guess.sls": files["guess.sls"].replace("port: 1", "port: 2"), "plain.sls": "motd: {new: 1}"})
         self.moved(master, replace_secrets=True)
@@ -397,6 +408,18 @@ base:
         (master.folder / "hosts").write_text(json.dumps({"web3": SOUTH, "other": SOUTH}))
         self.assertEqual(send_inventories(master.opts, "web*", master.folder / "hosts"), {"sent": 1})
         self.assertIn("south", str(master.call("GET", f"/masters/{master.id}/minions/web3/inventory")))
+
+    def test_a_checkout_lists_no_files_for_another_environment(self):
+        files = {
+            "main/top.sls": "base: {'*': [app], 'db*': [db]}",
+            "main/app.sls": "release: stable",
+            "main/db.sls": "db: {password: Xk29fjq0Pw8sLm3Z}",
+            "dev/top.sls": "base: {'*': [app], 'db* or test*': [db]}",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH}, {"base": "main"}, repositories={"dev": "dev"})
+        report = self.moved(master, pillarenv="*")
+        self.assert_guarantee(master, report, "test1", NORTH)
+        self.assertEqual(report["not_proved"], [])
 
     def test_no_known_secret_is_readable_or_printed(self):
         app = """

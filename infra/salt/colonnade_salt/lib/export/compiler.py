@@ -178,7 +178,9 @@ class Compiler(salt.pillar.Pillar):
     def listed(self, top):
         """Yield each target of a rendered top file with its environment, its items and its files."""
         for env, body in top.items():
-            for text, items in body.items() if self.opts["pillarenv"] in (None, "", env) else ():
+            # A branch's top file often has a section for another environment, which Salt renders as nothing.
+            is_served = env in self.opts["pillar_roots"] and self.opts["pillarenv"] in (None, "", env)
+            for text, items in body.items() if is_served else ():
                 kind = ["compound", *(one["match"] for one in items if isinstance(one, dict) and "match" in one)][-1]
                 globs = [one for one in items if isinstance(one, str)]
                 names = [sls for glob in globs for sls in fnmatch.filter(self.avail.get(env, ()), glob) or [glob]]

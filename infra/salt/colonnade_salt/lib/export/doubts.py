@@ -25,6 +25,9 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
     def conflict(one: Layer, other: Layer) -> bool:
         return any(len(ends(one)[path] | ends(other)[path]) > 1 for path in ends(one).keys() & ends(other).keys())
 
+    def extends_alias(one: Layer, other: Layer) -> bool:
+        return strategy != "whole" and any(tuple(path) in ends(one) for path in other.proof["aliased"])
+
     def find_reasons(first: Layer, second: Layer) -> Iterator[str]:
         if first.file in second.later and conflict(first, second):
             yield f"may be merged before or after {first.label}"
@@ -32,8 +35,10 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
             if other.file in one.later and set(other.proof["fragile"]) & set(one.proof["paths"]):
                 yield f"shares an include with {one.label}"
         # Salt would change every alias of the mapping.
-        if strategy != "whole" and any(tuple(path) in ends(second) for path in first.proof["aliased"]):
+        if extends_alias(second, first):
             yield f"extends a YAML anchor of {first.label}"
+        if first.file in second.later and extends_alias(first, second):
+            yield f"has a YAML anchor that {first.label} may extend"
         for path in ends(first).keys() & ends(second).keys() if strategy == "deep_unique" else ():
             if _may_repeat(ends(first)[path], ends(second)[path]):
                 yield f"may repeat list items of {first.label}"

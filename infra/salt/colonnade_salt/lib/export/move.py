@@ -26,7 +26,7 @@ from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
 from .layers import add_proof, find_layers, task_of
-from .notices import advise_on_new_hosts, find_frozen, find_notices, find_unproved
+from .notices import advise_on_new_hosts, find_frozen, find_kept_rules, find_notices, find_unproved
 from .plain import find_random, plain_records, remembered_plain
 from .plan import Limits, Plan, is_shared_by_name
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
@@ -136,7 +136,9 @@ def export_estate(opts, token_file, **arguments):
     report = {**_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), "warnings": warnings}
     report.update({"looks_random": paths} if (paths := find_random(pillars.values())) else {})
     report["not_proved"] = unproved = find_unproved(layers, top_proof)
-    report.update({"new_hosts": advise_on_new_hosts(unproved, options["master"])} if unproved else {})
+    if unproved:
+        keeps_rules = bool(earlier.of_targets or find_kept_rules(plan))
+        report["new_hosts"] = advise_on_new_hosts(unproved, options["master"], keeps_rules)
     own = {line: pillar.problems for line, pillar in pillars.items() if pillar.problems}
     problems = refusals_of(records, preview["problems"], own, secrecy.known.scrubbed)
     if missing := sorted(grains - set(sent_grains(options))):

@@ -19,15 +19,21 @@ def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
     return [dict(zip(("file", "env", "sls", "line", "reason"), entry, strict=True)) for entry in found]
 
 
-def advise_on_new_hosts(unproved: list[dict], master: str) -> str:
+def advise_on_new_hosts(unproved: list[dict], master: str, keeps_rules: bool) -> str:
+    who = "Apart from the earlier rules that stay, a new host" if keeps_rules else "A new host"
     what = "any file" if unproved[0]["sls"] == "top" else "the files under not_proved"
     step = f"colonnade minion add {master} NEW --like EXISTING"
-    return f"A new host gets nothing from {what}. Run {step}, then correct any values that belong to that other host."
+    return f"{who} gets nothing from {what}. Run {step}, then correct any values that belong to that other host."
+
+
+def find_kept_rules(plan: Plan) -> set[str]:
+    """The collections whose rules come from an earlier export, and not from a proof."""
+    return {one.id for file in plan.carried for one in plan.of_file[file] if one.rule} | plan.kept_rules
 
 
 def find_notices(layers: list[Layer], plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable[str]]:
     """Map the reason of each warning to its subjects."""
-    kept = {one.id for file in plan.carried for one in plan.of_file[file] if one.rule} | plan.kept_rules
+    kept = find_kept_rules(plan)
     secrets = {pillar.name for pillar in pillars if pillar.reasons and pillar.scope[1] in kept}
     idle = (layer for layer in layers if not (layer.members or layer.doubt or layer.is_templated))
     unmatched = {text for layer in idle for _, text, _ in layer.targets if re.fullmatch(r"[\w.-]+", text)}

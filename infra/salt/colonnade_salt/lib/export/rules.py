@@ -122,7 +122,8 @@ def holds(rule, minion, grains):
         return True
     items = [minion] if field == "minion_id" else as_list(grain_at(grains, field.split(".")[2:]))
     if op == "glob":
-        return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
+        glob = rule["pattern"].replace("[", "[[]")
+        return any(isinstance(item, str) and fnmatch.fnmatchcase(item, glob) for item in items)
     if op == "like":
         return any(fnmatch.fnmatchcase(str(item).lower(), rule["pattern"].lower()) for item in items)
     if op in ("absent", "exists") or not items:

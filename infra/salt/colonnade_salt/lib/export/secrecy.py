@@ -55,10 +55,6 @@ class Secrecy:
             return self._estate.encrypted[name]
         return None
 
-    def names_whole(self, name: str) -> bool:
-        """Whether ``secrets=`` names the pillar, which may belong to a file that is not exported."""
-        return matches_any(name, self._secrets)
-
     def why(self, path: tuple, scalar: object) -> str | None:
         """The reason to encrypt this field, worded to follow its path."""
         if (why := self._why(path, scalar)) or self.is_plain(path):

@@ -251,6 +251,7 @@ def _imports_module(parent: nodes.Node) -> bool:
         if isinstance(node, nodes.Import):
             value = after.node if isinstance(after, nodes.Assign) else None
             is_loaded = isinstance(value, nodes.Filter) and value.name.startswith("load_")
-            if not (is_loaded and after.target == nodes.Name(node.target, "store")):
+            is_whole = is_loaded and value.node == nodes.Name(node.target, "load")
+            if not (is_whole and after.target == nodes.Name(node.target, "store")):
                 return True
     return False
