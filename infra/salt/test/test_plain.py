@@ -44,7 +44,7 @@ class Plain(unittest.TestCase):
         self.assertEqual(listed(value, ("app:smtppass",), ("app:*_*", "app:users:pin")), [])
 
     def test_a_pointer_is_listed_if_it_looks_random(self):
-        self.assertEqual(listed({"password": "kv/x7k2m9q4w1z8", "token": "kv/db/users/shop"}), ["app:password"])
+        self.assertEqual(listed({"password": "kv/app/x7k2m9q4w1z8", "token": "kv/db/users/shop"}), ["app:password"])
 
     def test_a_remembered_glob_overrides_only_the_guess(self):
         value, sealed = {"cache_token": "a", "sealed": "b", "gpg": "c"}, ("app", "sealed")

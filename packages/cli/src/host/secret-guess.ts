@@ -20,7 +20,7 @@ const PUBLIC_TEXT =
  * be the secret itself.
  */
 const POINTER =
-  /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+)+([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
+  /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
 const STATE_NAME = /^[a-z_]+(\.[a-z_]+)+$/u;

@@ -36,10 +36,10 @@ _PUBLIC_TEXT = re.compile(
     r"|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*",
     re.A,
 )
-# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. A very long word may
-# be the secret itself.
+# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count, with two more
+# segments. A very long word may be the secret itself.
 _POINTER = re.compile(
-    r"(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+)+([#:?]\w+)?"
+    r"(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+){2,}([#:?]\w+)?"
     r"|((ref\+)?vault:(?=.*/)|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)",
     re.A,
 )
