@@ -78,14 +78,27 @@ async function configure({ api, stack, addMaster }: TestStack, python: string, a
   };
   await writeFile(at('roster'), JSON.stringify({ new1: host, old1: host }));
   const colonnade = {
-    ...{ master: 'ssh', port: stack.redis.port, username, password, token, budget_ms: 10_000 },
-    ...{ api_url: stack.api.url, inventory_token_file: at('inventory-token'), inventory_grains: ['site'] },
+    master: 'ssh',
+    port: stack.redis.port,
+    username,
+    password,
+    token,
+    budget_ms: 10_000,
+    api_url: stack.api.url,
+    inventory_token_file: at('inventory-token'),
+    inventory_grains: ['site'],
   };
   const quick = { enable_fqdns_grains: false, enable_gpu_grains: false };
   const config = {
     ...quick,
-    ...{ id: 'master', user: 'root', root_dir: at('root'), roster_file: at('roster'), ssh_priv: at('key') },
-    ...{ ssh_minion_opts: quick, module_dirs: [MODULE], ext_pillar: [{ colonnade }] },
+    id: 'master',
+    user: 'root',
+    root_dir: at('root'),
+    roster_file: at('roster'),
+    ssh_priv: at('key'),
+    ssh_minion_opts: quick,
+    module_dirs: [MODULE],
+    ext_pillar: [{ colonnade }],
   };
   await writeFile(at('master'), JSON.stringify(config));
   const env = {
