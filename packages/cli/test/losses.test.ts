@@ -147,7 +147,10 @@ test('minion add --like copies memberships in their order, and says what it cann
   };
   const unknown = await run('--like web-1');
   assert.deepEqual(unknown.changes, [`PUT ${NEW} {"collections":["linux","shop"]}`]);
-  assert.match(unknown.notes, /web-1 also has pillars of its own, which are not copied: listen/u);
+  assert.match(
+    unknown.notes,
+    /web-1 also has pillars of its own, which are not copied .*pillar create.*: listen/u,
+  );
   assert.match(unknown.notes, /even if a minion does not match their rules: linux\n/u);
   const known = { [`GET ${NEW}`]: { etag, body: { ...minion, id: 'web-2', collections: ['mine', 'shop'] } } };
   assert.deepEqual((await run('--like web-1', known)).changes, [

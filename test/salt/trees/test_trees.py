@@ -98,6 +98,15 @@ class Trees(unittest.TestCase):
         self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(25)})
         self.assertEqual(master.call("GET", f"/collections/{master.id}.sls.options")["name"], "options (not proved)")
 
+    def test_a_host_that_joins_an_unproved_file_gets_no_null_where_its_members_differ(self):
+        role = "app: {port: {{ 80 if grains.id[0] == 'w' else 5432 }}, log: info, owner: null}"
+        files = {"top.sls": "base: {'*': [role]}", "role.sls": role}
+        master = Master(SETTINGS, files, {"web1": NORTH, "db1": NORTH})
+        self.moved(master)
+        self.assertEqual(master.add("web2", NORTH, ["sls.role"]), {"app": {"log": "info", "owner": None}})
+        master.write({"top.sls": "base: {'*': [role], 101: [role]}"})
+        self.assertEqual(unproved_of(master.export()), {"top.sls": "1: has a target that YAML doesn't read as text"})
+
     def test_tests_of_the_id_and_grain_targets_become_exact_rules(self):
         top = """
 base:

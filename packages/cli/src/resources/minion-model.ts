@@ -16,7 +16,10 @@ export async function readModel(api: Api, master: string, id: string) {
   const { items } = await api.call('POST /pillars/search', { body });
   const own = items.map(({ name }) => name).filter((name) => !isGeneratedName(name));
   const doubts = [
-    [`${id} also has pillars of its own, which are not copied`, own.sort()],
+    [
+      `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,
+      own.sort(),
+    ],
     ['these collections are copied even if a minion does not match their rules', ruled],
   ] as const;
   const warnings = doubts.flatMap(([what, names]) =>

@@ -43,6 +43,14 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
     return common([(minion, parsed[text]) for minion, text in pairs], ())
 
 
+def without_placeholders(value: object, gaps: set[tuple], path: tuple = ()) -> object:
+    """Remove the nulls that :func:`generalise` left at these paths."""
+    if not is_mapping(value):
+        return value
+    kept = ((key, item) for key, item in value.items() if item is not None or (*path, key) not in gaps)
+    return {key: without_placeholders(item, gaps, (*path, key)) for key, item in kept}
+
+
 def filled(value, minion, grains=None):
     """Resolve the value's references for a minion. Without ``grains``, references to grains are left alone."""
     if isinstance(value, list):

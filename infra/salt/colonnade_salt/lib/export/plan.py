@@ -14,7 +14,7 @@ from ..outline import is_marker, write_key
 from . import rules
 from .carried import carry_over, is_same_shape, kept, selected
 from .collection import NOT_PROVED, Collection
-from .facts import filled, generalise
+from .facts import filled, generalise, without_placeholders
 from .naming import MAX_ID, MAX_TITLE, Names
 from .numbering import find_numbers, number
 from .sharing import Share, with_base, with_default
@@ -178,7 +178,8 @@ class Plan:
         else:
             value, gaps = self.generalise(name, pairs)
         if () not in gaps:
-            yield Share([], value)
+            # A host that joins by name has no values of its own to replace the placeholders.
+            yield Share([], without_placeholders(value, set(gaps)))
 
     def _fold_if_crowded(self):
         """Near the limit of collections for a minion, files with the same rule share one, if no value changes."""

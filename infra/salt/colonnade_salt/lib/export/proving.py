@@ -92,6 +92,9 @@ class Proving:
             top, errors = compiler.get_top()
             if errors:
                 raise Unproved(_FAILS)
+            if any(not isinstance(text, str) for body in top.values() for text in body):
+                # Salt matches no minion with such a target, but a rule would.
+                raise Unproved("has a target that YAML doesn't read as text")
             listing += [((env, str(text), kind), files) for _, (env, text, kind), _, files in compiler.listed(top)]
         self._listings += [listing] * (listing not in self._listings)
         for target, files in listing:
