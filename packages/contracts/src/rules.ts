@@ -1,5 +1,20 @@
 // The console imports this file, so it must not import any schema.
-import type { CollectionRule, RuleCondition } from './http/collections.ts';
+
+export const COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
+export type RuleComparison = (typeof COMPARISONS)[number];
+
+export type RuleValue = string | number | bigint | boolean;
+export type RuleCondition =
+  | { field: string; op: 'exists' | 'absent' }
+  | { field: string; op: 'eq' | 'ne' | RuleComparison; value: RuleValue }
+  | { field: string; op: 'in'; values: readonly RuleValue[] }
+  | { field: string; op: 'glob' | 'like'; pattern: string };
+/** A membership rule: a condition, a negation, or a list of rules of which all or any must match. */
+export type CollectionRule =
+  | RuleCondition
+  | { not: CollectionRule }
+  | { all: readonly CollectionRule[] }
+  | { any: readonly CollectionRule[] };
 
 export function conditionsOf(rule: CollectionRule): RuleCondition[] {
   if ('field' in rule) return [rule];

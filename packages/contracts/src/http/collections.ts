@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
-import { conditionsOf } from '../rules.ts';
+import { COMPARISONS, type CollectionRule, conditionsOf } from '../rules.ts';
 import { pageOf, zPageQuery } from './common.ts';
 import { operation } from './operation.ts';
 
@@ -87,8 +87,6 @@ const zScalar = zValue.refine(
 );
 const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, 'is too long');
 
-const COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
-export type RuleComparison = (typeof COMPARISONS)[number];
 const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...COMPARISONS];
 
 export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
@@ -96,19 +94,6 @@ const zBound = zValue.refine(
   (v) => typeof v === 'bigint' || typeof v === 'number' || (typeof v === 'string' && DOTTED_VERSION.test(v)),
   'must be a number, or a version of digits and dots such as "22.04"',
 );
-
-export type RuleValue = string | number | bigint | boolean;
-export type RuleCondition =
-  | { field: string; op: 'exists' | 'absent' }
-  | { field: string; op: 'eq' | 'ne' | RuleComparison; value: RuleValue }
-  | { field: string; op: 'in'; values: readonly RuleValue[] }
-  | { field: string; op: 'glob' | 'like'; pattern: string };
-/** A membership rule: a condition, a negation, or a list of rules of which all or any must match. */
-export type CollectionRule =
-  | RuleCondition
-  | { not: CollectionRule }
-  | { all: readonly CollectionRule[] }
-  | { any: readonly CollectionRule[] };
 
 const zCondition = z.discriminatedUnion(
   'op',
