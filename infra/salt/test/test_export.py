@@ -252,7 +252,7 @@ class Plans(unittest.TestCase):
 
     def test_the_only_member_of_an_unproved_file_keeps_what_contains_its_id(self):
         plan, *_ = plan_of({"db*": (["db1"], lambda minion, _: {"name": f"of {minion}", "peer": "db12"})})
-        self.assertEqual(plan.collections["m.sls.f0"].pillars, {"x": {"name": None, "peer": "db12"}})
+        self.assertEqual(plan.collections["m.sls.f0"].pillars, {"x": {"peer": "db12"}})
         self.assertEqual((plan.own["db1"], given_by_rules(plan, "db2", {})), ({"x": {"name": "of db1"}}, None))
 
     def test_a_grain_reference_reaches_only_minions_that_have_the_grain(self):
