@@ -53,6 +53,12 @@ class Plain(unittest.TestCase):
         self.assertEqual(list(marked(value, secrecy, Stored(secret={sealed: {}})).fields), [sealed, ("app", "gpg")])
         self.assertTrue(marked(value, secrecy, Stored(is_whole_secret=True)).is_whole)
 
+    def test_a_remembered_glob_does_not_expose_a_copy_of_a_decrypted_secret(self):
+        estate = Estate(decrypted={field_id(("db", "pw"), "Hq7nD4sYc1Jf6XeA")})
+        secrecy = Secrecy(estate, [], [], remembered=["app"])
+        self.assertEqual(list(marked({"args": "-p Hq7nD4sYc1Jf6XeA"}, secrecy, Stored()).fields), [("app", "args")])
+        self.assertTrue(marked({"Hq7nD4sYc1Jf6XeA": 1}, secrecy, Stored()).is_whole)
+
     def test_the_next_export_of_the_same_master_remembers_plain(self):
         self.assertEqual(plain.plain_records("m1", []), [])
         _, record = plain.plain_records("m1", ["db:password"])

@@ -34,7 +34,8 @@ class Secrecy:
     ) -> None:
         self._estate, self._secrets, self._plain = estate, secrets, plain
         self._sealed, self._remembered = set(sealed), list(remembered)
-        self.known, self._used = KnownSecrets(), set()
+        # `certain` leaves out the secrets that are only guessed.
+        self.known, self.certain, self._used = KnownSecrets(), KnownSecrets(), set()
         # Thousands of minions have mostly the same fields.
         found = (field for name, text in set(values) for field in leaves(json.loads(text), (write_key(name),)))
         fields = list({(path, repr(scalar)): (path, scalar) for path, scalar in found}.values())
@@ -44,7 +45,8 @@ class Secrecy:
             is_whole = bool(self.why_whole(read_key(path[0])))
             if is_whole or why or (keys in self._sealed and not self.is_plain(path)):
                 is_certain = why in (_ENCRYPTED, _NAMED) or (is_whole and len(keys) == 1)
-                self.known.add(keys[-1], readable(scalar), is_certain)
+                for known in (self.known, self.certain) if is_certain else (self.known,):
+                    known.add(keys[-1], readable(scalar), is_certain)
         self._secret_paths = {keys_of(path) for path, one in fields if not is_reference(one) and self.why(path, one)}
 
     def why_whole(self, name: str) -> str | None:
@@ -57,8 +59,11 @@ class Secrecy:
 
     def why(self, path: tuple, scalar: object) -> str | None:
         """The reason to encrypt this field, worded to follow its path."""
-        if (why := self._why(path, scalar)) or self.is_plain(path):
+        if (why := self._why(path, scalar)) or self.is_plain_now(path):
             return why
+        if self.is_plain(path):
+            is_copy = not is_reference(scalar) and self.certain.is_in_value(readable(scalar))
+            return CONTAINS_SECRET if is_copy else None
         if is_reference(scalar):
             # A reference doesn't contain the strings that it resolves to, so decide by its path.
             return CONTAINS_SECRET if keys_of(path) in self._secret_paths else None

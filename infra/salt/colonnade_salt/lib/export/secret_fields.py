@@ -36,8 +36,9 @@ class Pillar:
         if self.name == MERGE_OPTIONS:
             return
         may_open = restructure and self.stored.is_whole_secret and is_plain(self._outline)
-        is_exempt = secrecy.is_plain(self._root)
         has_secret_key = any(map(secrecy.known.is_in_key, all_keys(self._outline)))
+        is_certain = has_secret_key and any(map(secrecy.certain.is_in_key, all_keys(self._outline)))
+        is_exempt = (secrecy.is_plain_now if is_certain else secrecy.is_plain)(self._root)
         if why := secrecy.why_whole(self.name):
             self._mark_whole(why)
         elif has_secret_key and not is_exempt:
