@@ -158,7 +158,7 @@ groups:
           summary: "An audit record became a dead letter."
           check: dropping
           runbook: docs/security/audit.md#dead-letters
-  # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.
+  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.
   - name: colonnade-health
     rules:
       - alert: PartDoesNotAnswer

@@ -27,7 +27,7 @@ describe('checkEstateWrites', () => {
   it('rejects store writes from outside the pipeline, except for tokens', async () => {
     const write = (kind: string) => `await store.write({ mutations: [{ kind: '${kind}' }] });`;
     const files = {
-      'services/pillar-api/src/change/commit.ts': write('pillar.create'),
+      'services/pillar-api/src/pipeline/commit.ts': write('pillar.create'),
       'services/pillar-api/src/identity/tokens.ts': write('token.put'),
       'services/pillar-api/src/routes/fine.ts':
         "await estate.submit({ mutations: [{ kind: 'minion.put' }] });",

@@ -11,7 +11,7 @@ const CHANGES_ESTATE = /\bkind: '(?:pillar|minion|collection|master)\./u;
  * Only the pipeline and the rewrap may write to the estate, and the rewrap changes no values. `adopt --store` and
  * retention live inside the store's package.
  */
-const ALLOWED = ['services/pillar-api/src/change/', 'services/pillar-api/src/secrets/rewrap/'];
+const ALLOWED = ['services/pillar-api/src/pipeline/', 'services/pillar-api/src/secrets/rewrap/'];
 /** These files write tokens, in some cases before the pipeline exists. */
 const ONLY_TOKENS = 'services/pillar-api/src/identity/';
 

@@ -1,6 +1,6 @@
-import { HEALTH_CHECKS, type HealthCheck } from '../../packages/contracts/src/health-checks.ts';
+import { HEALTH_CHECKS, type HealthCheck } from '../../packages/contracts/src/health/checks.ts';
 
-const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.\n';
+const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
 
 /** Appends each health check's alert to the handwritten rules. */
 export function withHealthAlerts(rules: string): string {

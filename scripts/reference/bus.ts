@@ -6,9 +6,10 @@ import {
   AUDIT_DEAD_SUBJECTS,
   AUDIT_STREAM,
   AUDIT_SUBJECTS,
-} from '../../packages/contracts/src/audit.ts';
-import { CONSUMERS } from '../../packages/contracts/src/consumers.ts';
-import { type AnyEventType, EVENT_DATA } from '../../packages/contracts/src/event-data.ts';
+} from '../../packages/contracts/src/audit/audit.ts';
+import { CONSUMERS } from '../../packages/contracts/src/bus/consumers.ts';
+import { ENDPOINTS } from '../../packages/contracts/src/bus/permissions.ts';
+import { type AnyEventType, EVENT_DATA } from '../../packages/contracts/src/events/data.ts';
 import {
   cloudEventType,
   EVENT_TYPES,
@@ -18,23 +19,25 @@ import {
   GENERATION_EVENT_TYPES,
   KEY_EVENT_TYPES,
   TLS_EVENT_TYPES,
-} from '../../packages/contracts/src/events.ts';
-import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks.ts';
+} from '../../packages/contracts/src/events/events.ts';
+import {
+  EVENTS_DEAD_STREAM,
+  EVENTS_DEAD_SUBJECTS,
+  SERVICE_EVENTS_STREAM,
+  SERVICE_EVENTS_SUBJECTS,
+} from '../../packages/contracts/src/events/service-events.ts';
+import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks/hooks.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
   KMS_USED_PREFIX,
   KMS_USED_STREAM,
-} from '../../packages/contracts/src/kms-state.ts';
-import { ENDPOINTS } from '../../packages/contracts/src/permissions.ts';
+} from '../../packages/contracts/src/kms/state.ts';
 import {
-  EVENTS_DEAD_STREAM,
-  EVENTS_DEAD_SUBJECTS,
-  SERVICE_EVENTS_STREAM,
-  SERVICE_EVENTS_SUBJECTS,
-} from '../../packages/contracts/src/service-events.ts';
-import { TASK_STATES_STREAM, TASK_STATES_SUBJECTS } from '../../packages/contracts/src/task-states.ts';
+  TASK_STATES_STREAM,
+  TASK_STATES_SUBJECTS,
+} from '../../packages/contracts/src/pillars/task-states.ts';
 import { code, page, table } from './markdown.ts';
 
 const STREAMS: readonly (readonly [string, string, string])[] = [

@@ -1,4 +1,4 @@
-import { DOORS } from '../../services/pillar-api/src/change/doors.ts';
+import { DOORS } from '../../services/pillar-api/src/pipeline/doors.ts';
 import { page, table } from './markdown.ts';
 
 const WORDS = { refuse: 'refused', report: 'allowed', skip: 'not checked' } as const;

@@ -42,7 +42,7 @@ export function renderNatsConfig(options: NatsConfigOptions): string {
     rights: busRights(name),
   }));
   const users = [...usual, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
-  return `# Generated from packages/contracts/src/permissions.ts.
+  return `# Generated from packages/contracts/src/bus/permissions.ts.
 ${options.include === undefined ? '' : `include ${quote(options.include)}\n`}host: ${quote(options.host)}
 port: ${options.port}
 server_name: ${quote(options.serverName ?? 'colonnade')}

@@ -1,9 +1,10 @@
 // Errors, limits and names, without the message schemas. Worker threads that import only this start much faster.
-export * from './enc.ts';
+
 export * from './errors.ts';
 export * from './limits.ts';
 export * from './names.ts';
-export * from './pillarenv.ts';
-export * from './secret-order.ts';
-export * from './stored-outline.ts';
-export * from './task-states.ts';
+export * from './pillars/enc.ts';
+export * from './pillars/pillarenv.ts';
+export * from './pillars/secret-order.ts';
+export * from './pillars/stored-outline.ts';
+export * from './pillars/task-states.ts';

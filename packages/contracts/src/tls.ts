@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { int } from './codec.ts';
-import { defineEndpoint, subjectOf } from './endpoints.ts';
-import type { EventData } from './event-data.ts';
-import { buildOwnEvent, type CloudEvent, type TlsEventType } from './events.ts';
+import { int } from './bus/codec.ts';
+import { defineEndpoint, subjectOf } from './bus/endpoints.ts';
+import type { EventData } from './events/data.ts';
+import { buildOwnEvent, type CloudEvent, type TlsEventType } from './events/events.ts';
 
 /** The CloudEvents `source` of TLS events, which are not ordered with the estate's changes. */
 export const TLS_SOURCE = 'urn:colonnade:tls';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateSnapshot } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { createFeed } from './estate/changes/feed.ts';
+import { createFeed } from './estate/live-feed/feed.ts';
 import { type JobParts, leasesOf, pillarApiJobs } from './jobs.ts';
 
 test('the leases keep the names that earlier versions use', () => {

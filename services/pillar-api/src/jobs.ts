@@ -8,8 +8,8 @@ import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colo
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
-import type { Changes } from './estate/changes/changes.ts';
 import type { Estate } from './estate/estate.ts';
+import type { Changes } from './estate/live-feed/changes.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
 import type { Generator } from './generated/generator.ts';

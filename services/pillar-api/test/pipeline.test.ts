@@ -6,8 +6,8 @@ import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embe
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { auditedChange } from '../src/bulk/report.ts';
-import { DOORS } from '../src/change/doors.ts';
-import type { Check, Door } from '../src/estate/change.ts';
+import type { Check, Door } from '../src/estate/pipeline-types.ts';
+import { DOORS } from '../src/pipeline/doors.ts';
 import { serveHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,

@@ -22,7 +22,7 @@ async function assertOneWins(reason: string, ...rivals: Promise<ApiAnswer>[]): P
   assert.deepEqual(ends.toSorted(), [reason, 'written']);
 }
 
-/** src/change/races.test.ts covers the other variations of this race, in both orders. */
+/** src/pipeline/races.test.ts covers the other variations of this race, in both orders. */
 async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> {
   const clients = [world.admin, createApiClient(otherUrl, world.adminToken)] as const;
   const create = (client: ApiClient, pillar: object) =>

@@ -1,5 +1,5 @@
 """
-Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge-seal.ts``.
+Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge/seal.ts``.
 
     header  = 0x02, key id (8), enc (32), nonce (12)
     request = header, ciphertext, tag (16)

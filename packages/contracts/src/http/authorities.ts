@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { AUTHORITY_RULES, AUTHORITY_STATES, zAuthorityName } from '../kms-authorities.ts';
+import { AUTHORITY_RULES, AUTHORITY_STATES, zAuthorityName } from '../kms/authorities.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
-import { COMPARISONS, type CollectionRule, conditionsOf } from '../rules.ts';
+import { COMPARISONS, type CollectionRule, conditionsOf } from '../pillars/rules.ts';
 import { pageOf, zPageQuery } from './common.ts';
 import { operation } from './operation.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
 import { zErrorDetails } from '../error-reasons.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { LIMITS } from '../limits.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { zPillarName, zTgtType } from '../names.ts';
 import { pageOf, secretField, zPageQuery } from './common.ts';
 import { operation } from './operation.ts';

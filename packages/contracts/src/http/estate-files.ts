@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zMoved } from '../moved.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName } from '../names.ts';
+import { zMoved } from '../pillars/moved.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { zEffects, zMisfit, zPlanOutcome } from './effects.ts';
 import { zFileScope } from './file-scope.ts';

@@ -1,11 +1,17 @@
 import { z } from 'zod';
-import { zMinionGeneration } from '../accepted.ts';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { MERGE_STRATEGIES } from '../merge-options.ts';
-import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zPreviewCollections } from '../merger.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
-import { zExplainedPolicies } from '../policies.ts';
+import { zMinionGeneration } from '../pillars/accepted.ts';
+import { MERGE_STRATEGIES } from '../pillars/merge-options.ts';
+import {
+  zExplainedKey,
+  zExplanation,
+  zOrigin,
+  zPillarenvRequest,
+  zPreviewCollections,
+} from '../pillars/merger.ts';
+import { zExplainedPolicies } from '../pillars/policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeInput } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';

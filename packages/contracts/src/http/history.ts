@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
 import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeInput } from './common.ts';

@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { zMinionPolicies } from '../accepted.ts';
 import {
   zGenerationDetail,
   zGenerationPage,
@@ -10,8 +9,9 @@ import {
   zManualRunRequest,
   zManualRunResult,
   zPolicyDiff,
-} from '../hook-views.ts';
+} from '../hooks/views.ts';
 import { zMasterId, zMinionId } from '../names.ts';
+import { zMinionPolicies } from '../pillars/accepted.ts';
 import { zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 

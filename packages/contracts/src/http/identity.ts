@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
-import { zHostSecret } from '../host-keys.ts';
+import { int, zValue } from '../bus/codec.ts';
+import { zHostSecret } from '../identity/host-keys.ts';
+import { ENROLMENT_LIFETIME_MAX_S, zAudience, zWorkload, zWorkloadAlgorithm } from '../identity/workload.ts';
 import { zMinionId, zTaskId, zTgtType } from '../names.ts';
-import { ENROLMENT_LIFETIME_MAX_S, zAudience, zWorkload, zWorkloadAlgorithm } from '../workload.ts';
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 

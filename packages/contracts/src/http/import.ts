@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
+import { zTaskDelivery } from '../identity/workload.ts';
 import {
   zCollectionId,
   zMasterId,
@@ -10,8 +11,7 @@ import {
   zTemplateId,
   zUserSub,
 } from '../names.ts';
-import { KEY_ORDER } from '../secret-order.ts';
-import { zTaskDelivery } from '../workload.ts';
+import { KEY_ORDER } from '../pillars/secret-order.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeInput } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
-import { KEY_STATES } from '../kms-keys.ts';
+import { int } from '../bus/codec.ts';
+import { KEY_STATES } from '../kms/keys.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 

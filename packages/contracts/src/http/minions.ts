@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
+import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
-import { MINION_STATES } from '../minion-states.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { zAuditEntry, zAuditFilter } from '../audit-search.ts';
-import { zBridgeKeyUse } from '../bridge-key-use.ts';
-import { int } from '../codec.ts';
-import { zIssuerState } from '../issuer-state.ts';
+import { zAuditEntry, zAuditFilter } from '../audit/search.ts';
+import { zBridgeKeyUse } from '../bridge/key-use.ts';
+import { int } from '../bus/codec.ts';
+import { zMember } from '../health/vitals.ts';
+import { zIssuerState } from '../identity/issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { zMember } from '../vitals.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';

@@ -1,6 +1,6 @@
 import { VALUE_TYPES } from '@colonnade/value';
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import {
   TGT_TYPES,
   zCollectionId,

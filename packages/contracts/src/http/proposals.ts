@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zChangeRow, zDigest } from './estate-files.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { ROUTINES, zCollectionId, zUserSub } from '../names.ts';
 import { pageOf, zPageQuery } from './common.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { zCollectionId, zPillarName } from '../names.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
 import { operation } from './operation.ts';
 import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole } from './tokens.ts';
 

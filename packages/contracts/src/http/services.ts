@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
-import { zPlatformTrust } from '../host-keys.ts';
+import { int, zValue } from '../bus/codec.ts';
+import { UNSET_ATTRIBUTE, zServiceEventType } from '../events/service-events.ts';
+import { zPlatformTrust } from '../identity/host-keys.ts';
+import { zServiceName } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
-import { UNSET_ATTRIBUTE, zServiceEventType } from '../service-events.ts';
-import { zServiceName } from '../workload.ts';
 import { pageOf, secretField, zPageQuery, zTimeInput } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';

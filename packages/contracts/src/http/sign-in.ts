@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
+import { zCiRuleName } from '../identity/sign-in-settings.ts';
 import { LIMITS } from '../limits.ts';
-import { zCiRuleName } from '../sign-in-settings.ts';
 import { secretField } from './common.ts';
 import { operation } from './operation.ts';
 import { zTokenCreated } from './tokens.ts';

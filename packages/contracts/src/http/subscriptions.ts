@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
-import { zEventPattern } from '../event-patterns.ts';
+import { int, zValue } from '../bus/codec.ts';
+import { zEventPattern } from '../events/patterns.ts';
 import { LIMITS } from '../limits.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { operation } from './operation.ts';

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { int } from '../codec.ts';
+import { int } from '../bus/codec.ts';
 import { ERROR_CODES } from '../errors.ts';
+import { zIdentityBlock } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zTemplateId } from '../names.ts';
-import { zIdentityBlock } from '../workload.ts';
 import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';
 import { zIdentityToken } from './identity.ts';
 import { operation } from './operation.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int, zValue } from '../codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zNewTemplateId, zPillarName } from '../names.ts';
 import { zCollectionName } from './collections.ts';

@@ -9,7 +9,7 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { noteChange } from '../estate/audit-changes.ts';
-import type { Actor, Change, Content } from '../estate/change.ts';
+import type { Actor, Change, Content } from '../estate/pipeline-types.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { unchangedScopes } from '../git/apply.ts';

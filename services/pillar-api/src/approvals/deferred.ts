@@ -11,8 +11,8 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import { newValueOf, pidOf, withFinalValue } from '../effects/mutated.ts';
-import type { Change } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Change } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { moveSecrets, readMoveSources } from '../secrets/outlines/move.ts';
 import { unsealValue } from '../secrets/unseal.ts';

@@ -2,8 +2,8 @@ import { type ChangeRow, ColonnadeError, LIMITS, type ProposalState } from '@col
 import { type Mutation, type ProtectionRecord, writeProposed } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
-import type { Offered } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Offered } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { currentReason } from '../estate/reasons.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';

@@ -14,8 +14,8 @@ import {
   trustedNames,
 } from '@colonnade/estate-store';
 import { personOf } from '../auth/person.ts';
-import { type Attempt, type Gate, NoEmergency, Waiting } from '../estate/change.ts';
 import { endOfTrial, orHeld } from '../estate/held.ts';
+import { type Attempt, type Gate, NoEmergency, Waiting } from '../estate/pipeline-types.ts';
 import { annotate, noteResult } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { HeldError, type ProtectionRecord } from '@colonnade/estate-store';
-import type { Attempt } from '../estate/change.ts';
+import type { Attempt } from '../estate/pipeline-types.ts';
 import { heldMessage } from './held-message.ts';
 
 const CREATED = 10;

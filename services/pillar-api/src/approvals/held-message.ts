@@ -1,6 +1,6 @@
 import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
-import type { Attempt } from '../estate/change.ts';
 import { commandLine } from '../estate/command-line.ts';
+import type { Attempt } from '../estate/pipeline-types.ts';
 import { knownName, type Person } from './people.ts';
 
 /**

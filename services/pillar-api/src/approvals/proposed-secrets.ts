@@ -1,9 +1,9 @@
 import { ColonnadeError, isWholeSecret, missing, type ProposalPlan, readOutline } from '@colonnade/contracts';
 import { deferredOf, type Mutation, type PillarDraft, readProposed } from '@colonnade/estate-store';
 import { pidOf, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
-import type { Content } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import { nameEnv } from '../estate/name-env.ts';
+import type { Content } from '../estate/pipeline-types.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
 import { hasOtherSecrets } from './describe.ts';
 import { compareWithPresent } from './outdated.ts';

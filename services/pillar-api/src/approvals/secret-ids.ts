@@ -14,7 +14,7 @@ import {
 } from '@colonnade/value/outline';
 import type { Watcher } from '../effects/effects.ts';
 import { targetsOf } from '../effects/graph.ts';
-import { GENERATOR } from '../estate/change.ts';
+import { GENERATOR } from '../estate/pipeline-types.ts';
 import { certificatesIn } from '../generated/slots.ts';
 
 const VERSIONS_SEARCHED = 100;

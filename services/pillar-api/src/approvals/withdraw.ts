@@ -1,6 +1,7 @@
 // Withdraws the proposals and approvals of a deleted token or a revoked person.
-import { actorNamed, type Write } from '../estate/change.ts';
+
 import type { Bookkeeping, Estate } from '../estate/estate.ts';
+import { actorNamed, type Write } from '../estate/pipeline-types.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import type { Person } from './people.ts';
 import { authorsOf, endProposal, type Proposal, putProposal } from './proposal.ts';

@@ -2,8 +2,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import { targetsOf } from '../effects/graph.ts';
 import { newValueOf } from '../effects/mutated.ts';
-import type { Change, Outcome } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Change, Outcome } from '../estate/pipeline-types.ts';
 import type { Warning } from './warnings.ts';
 
 /** Comparing all minions is slow, so an import with more changes gets these warnings only along with its effects. */

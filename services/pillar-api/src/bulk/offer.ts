@@ -1,7 +1,7 @@
 import type { Changed } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import type { Door, Offered } from '../estate/change.ts';
+import type { Door, Offered } from '../estate/pipeline-types.ts';
 import { createImportEvents } from './import-events.ts';
 import type { Planned } from './planned.ts';
 import { auditedChange } from './report.ts';

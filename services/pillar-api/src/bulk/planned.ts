@@ -18,7 +18,7 @@ import type {
 import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
-import type { PillarChange } from '../estate/change.ts';
+import type { PillarChange } from '../estate/pipeline-types.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';

@@ -11,7 +11,7 @@ import type { EstateStore, EstateView, Mutation, PillarRecord, SchemaDraft } fro
 import { AUTO_ENV, BASE_ENV, createCollectionTree, resolveScopes } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { FEW_MINIONS } from '@colonnade/value/changes';
-import type { Change } from '../estate/change.ts';
+import type { Change } from '../estate/pipeline-types.ts';
 import { keyOf } from '../minions/reach.ts';
 import { type Both, both, createComparer, type Outcome } from './compare.ts';
 import { type CoverageOf, createCoverage } from './coverage.ts';

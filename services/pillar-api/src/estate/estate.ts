@@ -1,7 +1,7 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Change, Door, Outcome, PillarChange, Stage } from './change.ts';
+import type { Change, Door, Outcome, PillarChange, Stage } from './pipeline-types.ts';
 
 /** Mutations that affect no minion's pillar and that protections never hold. */
 export type Bookkeeping = Extract<
@@ -11,7 +11,7 @@ export type Bookkeeping = Extract<
 
 export type Written = WriteResult & { atMs: number };
 
-/** The routes' interface to the estate, implemented in change/submit.ts. */
+/** The routes' interface to the estate, implemented in pipeline/submit.ts. */
 export type Estate = {
   store: Omit<EstateStore, 'write' | 'stageImport' | 'applyImport' | 'swapSealed' | keyof AsyncDisposable>;
   incarnation(): Promise<string>;

@@ -2,8 +2,8 @@
 import type { ProposalState, ProposalView } from '@colonnade/contracts';
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
-import type { FileSecrets } from './change.ts';
 import { everyRow } from './estate.ts';
+import type { FileSecrets } from './pipeline-types.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 

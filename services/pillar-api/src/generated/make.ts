@@ -13,8 +13,8 @@ import {
 import type { Mutation } from '@colonnade/estate-store';
 import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
-import { actorNamed, GENERATOR } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { actorNamed, GENERATOR } from '../estate/pipeline-types.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Kms, PlacedChange } from '../kms/kms.ts';
 import { changeState, fillMade, recipeAt, retireValue } from '../secrets/outlines/made.ts';

@@ -17,7 +17,7 @@ import type {
 import { sealPlanned } from '../bulk/seal-batch.ts';
 import { createStaging, forEachBatch } from '../bulk/staging.ts';
 import { newValueOf, withFinalValue } from '../effects/mutated.ts';
-import type { Change, FileSecrets } from '../estate/change.ts';
+import type { Change, FileSecrets } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';

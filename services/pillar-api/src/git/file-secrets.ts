@@ -1,7 +1,7 @@
 // Carries a plan's facts about secrets over to its proposal and to the history.
 import { clipText, type Plan } from '@colonnade/contracts';
 import type { Person } from '../auth/person.ts';
-import type { FileSecrets } from '../estate/change.ts';
+import type { FileSecrets } from '../estate/pipeline-types.ts';
 import type { Origin } from './comparison.ts';
 import { idOf, keepsValue } from './secret-markers.ts';
 

@@ -9,9 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { type PlaceParts, requirePlaces } from '../change/checks/places.ts';
 import { pillarAfter } from '../effects/mutated.ts';
-import type { PillarChange } from '../estate/change.ts';
+import type { PillarChange } from '../estate/pipeline-types.ts';
+import { type PlaceParts, requirePlaces } from '../pipeline/checks/places.ts';
 import type { Difference } from './comparison.ts';
 import { nameSecret } from './origins.ts';
 import { asEditor } from './rights.ts';

@@ -3,7 +3,7 @@ import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import type { PillarChange } from '../estate/change.ts';
+import type { PillarChange } from '../estate/pipeline-types.ts';
 import { pillarForm } from './file-form.ts';
 import { createOwnership } from './ownership.ts';
 

@@ -15,7 +15,7 @@ import {
   withoutState,
   writePath,
 } from '@colonnade/value/outline';
-import { matchOutlines } from '../change/checks/places.ts';
+import { matchOutlines } from '../pipeline/checks/places.ts';
 import { isOtherCertificate } from '../secrets/outlines/made.ts';
 import { secretOutline } from '../secrets/sealed-ids.ts';
 import { type FileOf, isInList } from './file-form.ts';

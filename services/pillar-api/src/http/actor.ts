@@ -1,6 +1,6 @@
 import { type Call, ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Actor } from '../estate/change.ts';
+import type { Actor } from '../estate/pipeline-types.ts';
 import { currentReason } from '../estate/reasons.ts';
 
 /**

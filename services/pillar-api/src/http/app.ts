@@ -26,7 +26,7 @@ import {
 import { consoleCookieOf } from '../auth/console-cookie.ts';
 import { onlyInventories, requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
-import { Waiting } from '../estate/change.ts';
+import { Waiting } from '../estate/pipeline-types.ts';
 import { collectNotes } from '../estate/reasons.ts';
 import type { Events } from '../telemetry.ts';
 import { notesOf } from './audit.ts';

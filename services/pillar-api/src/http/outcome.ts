@@ -1,7 +1,7 @@
 // `Prefer: outcome` (RFC 7240) adds the field `outcome` to the response of a write.
 import { encodeOrdered, hasOutcome, type Operation, zWriteOutcome } from '@colonnade/contracts';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Actor } from '../estate/change.ts';
+import type { Actor } from '../estate/pipeline-types.ts';
 
 const PREFERS_OUTCOME = /(?:^|,)\s*outcome\s*(?:[,;]|$)/iu;
 

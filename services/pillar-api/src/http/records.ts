@@ -2,8 +2,8 @@ import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts'
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
-import type { Change } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Change } from '../estate/pipeline-types.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
 import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
 import type { Answer, Input } from './route.ts';

@@ -16,8 +16,8 @@ import {
   type MasterCredential,
 } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { actorNamed } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { actorNamed } from '../estate/pipeline-types.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Events } from '../telemetry.ts';
 import type { Lifecycle } from './lifecycle.ts';

@@ -11,7 +11,7 @@ import type { RepositoryRecord } from '@colonnade/estate-store';
 import { mayStillWrite } from '../approvals/standing.ts';
 import { closeReplaced } from '../approvals/upkeep.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Actor } from '../estate/change.ts';
+import type { Actor } from '../estate/pipeline-types.ts';
 import { annotate, summarise } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
 import { addExistingMisfits } from '../git/existing-misfits.ts';

@@ -39,7 +39,7 @@ import { readWritten } from '../approvals/written.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { personOf } from '../auth/person.ts';
 import { viewOutcome } from '../effects/coverage.ts';
-import { actorNamed } from '../estate/change.ts';
+import { actorNamed } from '../estate/pipeline-types.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
 import { warnOfDrift } from '../git/owners.ts';

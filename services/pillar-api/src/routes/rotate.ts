@@ -1,8 +1,8 @@
 import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
-import type { Change } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Change } from '../estate/pipeline-types.ts';
 import { refuse } from '../estate/refuse.ts';
 import { findSlotsOf } from '../generated/find.ts';
 import { draftValue } from '../generated/make.ts';

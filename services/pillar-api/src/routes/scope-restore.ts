@@ -9,8 +9,8 @@ import {
 import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { pidOf } from '../effects/mutated.ts';
-import type { Actor } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Actor } from '../estate/pipeline-types.ts';
 import { summarise } from '../estate/reasons.ts';
 import { findScope } from '../history/find-scope.ts';
 import {

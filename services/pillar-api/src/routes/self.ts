@@ -1,5 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
-import { readEventId } from '../estate/changes/stream.ts';
+import { readEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
 import { type Decoded, implement, operationOf, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';

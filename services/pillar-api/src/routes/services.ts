@@ -9,8 +9,8 @@ import {
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
-import { actorNamed } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { actorNamed } from '../estate/pipeline-types.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted } from '../identity/master-tokens.ts';

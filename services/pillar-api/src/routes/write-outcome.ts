@@ -8,7 +8,7 @@ import { isMarker, markersIn, outlineOf, showPath } from '@colonnade/value/outli
 import type { CoverageOf } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { Change, Outcome, PillarChange } from '../estate/change.ts';
+import type { Change, Outcome, PillarChange } from '../estate/pipeline-types.ts';
 import { isGenerated } from '../generated/slots.ts';
 import { findOwner } from '../git/owners.ts';
 

@@ -14,9 +14,9 @@ import {
 } from '@colonnade/estate-store';
 import { type Candidate, fitRuled, ruleHolds } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
-import { actorNamed, type Write } from '../../estate/change.ts';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
+import { actorNamed, type Write } from '../../estate/pipeline-types.ts';
 import { keyOf } from '../reach.ts';
 import { readRule } from './rule.ts';
 

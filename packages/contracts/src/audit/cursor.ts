@@ -1,0 +1,49 @@
+// An audit search cursor has the form `PLACE~POSITION~LOG`, or just `PLACE` in earlier releases. pillar-api writes the
+// cursor. audit-sink also has to parse it, because an older pillar-api forwards it unchanged.
+import { ColonnadeError } from '../errors.ts';
+
+/** Identifies a message in the AUDIT stream, and one line within that message. */
+export type StreamPosition = { storedAtNs: bigint; seq: number; index: number };
+
+/** The starting position of a search, before it has scanned any records. */
+export const NEWEST = 'newest';
+
+/** A search resumes with the records older than this position, which is valid in both logs. */
+export type AuditPosition = StreamPosition | typeof NEWEST;
+
+export type AuditCursor = {
+  /** A file and an offset. They are meaningful only to the log that issued the cursor. */
+  place?: string | undefined;
+  /** The output of `formatPosition`. */
+  position?: string | undefined;
+  /** The log to search. */
+  log: 'first' | 'copy';
+  /** Whether the search has already reached the end of the other log. */
+  isLastLog: boolean;
+};
+
+const LAST = '-only';
+
+export function formatAuditCursor({ place = '', position, log, isLastLog }: AuditCursor): string {
+  return position === undefined ? place : `${place}~${position}~${log}${isLastLog ? LAST : ''}`;
+}
+
+/** Parses a cursor. A string in an unknown format is treated as a `place`, so the log rejects it. */
+export function parseAuditCursor(cursor: string | undefined): AuditCursor {
+  const [, place, position, log, last] = /^([^~]*)~([^~]+)~(first|copy)(-only)?$/u.exec(cursor ?? '') ?? [];
+  if (log !== 'first' && log !== 'copy') return { place: cursor, log: 'first', isLastLog: false };
+  return { place: place || undefined, position, log, isLastLog: last === LAST };
+}
+
+export function formatPosition(position: AuditPosition): string {
+  return position === NEWEST ? NEWEST : `${position.storedAtNs}.${position.seq}.${position.index}`;
+}
+
+/** @throws ColonnadeError `unprocessable` */
+export function parsePosition(text: string | undefined): AuditPosition | undefined {
+  if (text === undefined || text === NEWEST) return text;
+  const [, storedAtNs, seq, index] = /^(\d{1,20})\.(\d{1,15})\.(\d{1,9})$/u.exec(text) ?? [];
+  if (storedAtNs === undefined)
+    throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', { field: 'cursor' });
+  return { storedAtNs: BigInt(storedAtNs), seq: Number(seq), index: Number(index) };
+}

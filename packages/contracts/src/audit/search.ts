@@ -1,0 +1,114 @@
+import { z } from 'zod';
+import { int } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { zTimeInput } from '../http/common.ts';
+import { LIMITS } from '../limits.ts';
+
+/** The outcomes of a recorded request. `read` is the catch-all, and includes calls between services. */
+export const AUDIT_KINDS = ['change', 'reveal', 'refused', 'failed', 'read'] as const;
+
+const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 characters');
+
+/** An omitted field matches every record. */
+export const zAuditFilter = z.strictObject({
+  user: zText.optional(),
+  verb: zText.optional(),
+  resource: zText.optional(),
+  namespace: zText.optional(),
+  name: zText.optional(),
+  cluster: zText.optional(),
+  audit_id: zText.optional(),
+  kind: z
+    .enum([...AUDIT_KINDS, 'notable'], `must be notable, or one of ${AUDIT_KINDS.join(', ')}`)
+    .optional(),
+  since: zTimeInput.optional(),
+  until: zTimeInput.optional(),
+});
+
+const zPlace = z.strictObject({ pillarenv: z.string(), name: z.string() });
+
+/** A completed request in the audit log, without its bodies. Strings that the record lacks are empty. */
+export const zAuditEntry = z.strictObject({
+  audit_id: z.string(),
+  at: z.string(),
+  kind: z.enum(AUDIT_KINDS),
+  user: z.string(),
+  source_ip: z.string(),
+  verb: z.string(),
+  uri: z.string(),
+  /** Includes the subresource, as in `pillars/reveal`. */
+  resource: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  /** For a pillar, its pid. */
+  uid: z.string(),
+  /** The HTTP status, or 0 if the record has none. */
+  status: int({ min: 0 }),
+  reason: z.string(),
+  /** Included only on request: a summary of the write, the caller's reason and, for a minion's pillar, `MASTER/ID`. */
+  notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
+  /**
+   * Included with `notes`, if the record says what became of a change. `result` is `written`, `held`, `proposed`,
+   * `applied`, `emergency`, `rejected` or `withdrawn`, and `author` is the author of an applied proposal.
+   */
+  outcome: z.strictObject({ result: z.string(), proposal: z.string(), author: z.string() }).optional(),
+  /** Included with `notes`. Each field is present only if the record has it. */
+  facts: z
+    .strictObject({
+      /** The environment of a root pillar that is not in `base`. */
+      environment: z.string().optional(),
+      move: z.strictObject({ from: zPlace, to: zPlace }).optional(),
+      /** Whether a batch or a proposal put back an earlier version of the pillar. */
+      is_restore: z.boolean().optional(),
+      /** Whether the caller asked for an emergency write, even if it was refused. */
+      is_emergency: z.boolean().optional(),
+      /** The `reason` of the error. */
+      cause: z.string().optional(),
+    })
+    .optional(),
+});
+export type AuditEntry = z.infer<typeof zAuditEntry>;
+
+/** Searches the audit log, newest first. Errors: `conflict` (no JSON file), `unprocessable` (invalid `after`). */
+export const auditSearch = defineEndpoint({
+  subject: subjectOf('audit-log', 'search'),
+  server: 'audit-sink',
+  callers: ['pillar-api'],
+  request: zAuditFilter.extend({
+    limit: int({ min: 1, max: LIMITS.pageRows }),
+    after: z.string().max(1024).optional(),
+    /** Also return `revealed` and `oldest`. They are opt-in because an older pillar-api would reject them. */
+    with_revealed: z.boolean().optional(),
+    with_notes: z.boolean().optional(),
+    with_outcome: z.boolean().optional(),
+    with_pillarenv: z.boolean().optional(),
+    /** Also return `position`. */
+    with_position: z.boolean().optional(),
+  }),
+  response: z.strictObject({
+    items: z.array(
+      zAuditEntry.extend({
+        /** The version and fields that a reveal showed, if they were recorded. */
+        revealed: z.strictObject({ clock: int(), fields: z.array(z.string()).optional() }).optional(),
+        /** The environments that a merge was asked for. */
+        pillarenv: z.string().optional(),
+      }),
+    ),
+    /** The time of the oldest record that was examined. */
+    oldest: z.string().optional(),
+    /** The number of lines skipped because they do not match the hash chain. */
+    unverified: int({ min: 0 }),
+    next: z.string().optional(),
+    /**
+     * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may
+     * have older records.
+     */
+    position: z.string().optional(),
+  }),
+});
+
+/** The same search, answered by the audit-sink that writes the copy of the log. */
+export const auditSearchCopy = defineEndpoint({
+  ...auditSearch,
+  subject: subjectOf('audit-log', 'search-copy'),
+});

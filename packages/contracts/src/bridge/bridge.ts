@@ -1,0 +1,192 @@
+import { createHash } from 'node:crypto';
+import { z } from 'zod';
+import { int, zValue } from '../bus/codec.ts';
+import { LIMITS } from '../limits.ts';
+import { zMasterId, zMinionId } from '../names.ts';
+import { zPillarenvRequest } from '../pillars/merger.ts';
+
+/** Keys, functions, messages and ACL rules of the Redis bridge between Salt masters and pillar-merger. */
+export const BRIDGE_EVENT = 'master_get_pillar_data';
+export const BRIDGE_GROUP = 'mergers';
+export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
+export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
+export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
+export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
+export const BRIDGE_FN_REPLY = 'colonnade_bridge_reply';
+/** The only field of a stream entry. */
+export const BRIDGE_FIELD = 'data';
+
+export function bridgeRequestKey(master: string): string {
+  return `colonnade:bridge:req:${master}`;
+}
+
+/** The reply key is derived from the stream entry's ID, so a request cannot choose it. */
+export function bridgeReplyKey(master: string, entryId: string): string {
+  return `colonnade:bridge:rep:${master}:${entryId}`;
+}
+
+/** The stream that lists the minions whose pillars a master should refresh. The master can only read it. */
+export function bridgeRefreshKey(master: string): string {
+  return `colonnade:bridge:refresh:${master}`;
+}
+
+export const zBridgeRefresh = z.strictObject({
+  v: int({ min: 1, max: 1 }),
+  /** The name of the generation that changed the minions' policies. */
+  generation: z.string(),
+  minions: z.array(zMinionId).min(1).max(LIMITS.refreshMinions),
+});
+
+/** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
+export const zBridgeRequest = z.strictObject({
+  v: int({ min: 1, max: 1 }),
+  event: z.literal(BRIDGE_EVENT),
+  master: zMasterId,
+  minion_id: zMinionId,
+  pillarenv: zPillarenvRequest,
+  /** If false, an unknown minion gets the same reply as a new one but is not registered. */
+  register: z.boolean().optional(),
+  /** The master's Unix time in milliseconds. Required in sealed requests. */
+  sent_at_ms: int({ min: 0 }).optional(),
+  token: z.string().min(1).max(8192),
+  /** The timeout, measured from the timestamp in the stream entry's ID. */
+  ttl_ms: int({ min: LIMITS.bridgeTtlMinMs }),
+  traceparent: z.string().max(64).optional(),
+});
+export type BridgeRequest = z.infer<typeof zBridgeRequest>;
+
+export const BRIDGE_ERROR_CODES = [
+  'bad_request',
+  'unauthorized',
+  'forbidden',
+  'unknown_master',
+  'unknown_minion',
+  'overloaded',
+  'expired',
+  'too_large',
+  'unavailable',
+  'kms_unavailable',
+  'kms_refused',
+  'internal',
+] as const;
+export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
+
+/**
+ * The path at which Salt finds a minion's collections. Effects use it as a path, and a minion's policies as a key, so
+ * that a change of membership counts as a change of the pillar.
+ */
+export const COLLECTIONS_KEY = 'colonnade:collections';
+
+/** The minion's collections and their ancestors, sorted. Mergers up to 0.4.0 don't send them. */
+const zCollections = z.array(z.string()).optional();
+
+export const zBridgeReply = z.union([
+  z.strictObject({
+    v: int({ min: 1, max: 1 }),
+    id: z.string(),
+    ok: z.literal(true),
+    pillar: zValue,
+    clock: int(),
+    collections: zCollections,
+  }),
+  z.strictObject({
+    v: int({ min: 1, max: 1 }),
+    id: z.string(),
+    ok: z.literal(false),
+    error: z.strictObject({ code: z.enum(BRIDGE_ERROR_CODES), message: z.string().max(512) }),
+    /**
+     * Carries a pillar that has numeric keys, bytes or large integers. The values listed in `names` are outlines that
+     * use markers for these types. A module that understands the markers ignores `error`.
+     */
+    marked: z
+      .strictObject({ clock: int(), collections: zCollections, names: z.array(z.string()), pillar: zValue })
+      .optional(),
+  }),
+]);
+export type BridgeReply = z.infer<typeof zBridgeReply>;
+
+export function masterRedisUser(master: string): string {
+  return `master-${master}`;
+}
+
+/**
+ * Returns the rules for a master's Redis user, for `ACL SETUSER` or an aclfile. The user can only add to its own stream
+ * through the bridge's function, pop its own replies and read its refresh stream. Without EVAL, it cannot run its own
+ * Lua.
+ * @param password appears in the rules only as a hash
+ */
+export function masterAclRules(master: string, password: string): readonly string[] {
+  const request = bridgeRequestKey(master);
+  return [
+    'reset',
+    'on',
+    `#${createHash('sha256').update(password).digest('hex')}`,
+    'resetchannels',
+    '-@all',
+    ...['fcall', 'xadd', 'xlen', 'exists', 'time', 'ping', 'hello', 'auth'].map((c) => `+${c}`),
+    '+client|setname',
+    `~${request}`,
+    `%R~${BRIDGE_ALIVE_KEY}`,
+    // A separate selector, because XADD on its reply keys would let a master create streams that never expire.
+    `(+blpop +lpop ~${bridgeReplyKey(master, '*')})`,
+    `(+xread +xrevrange %R~${bridgeRefreshKey(master)})`,
+  ];
+}
+
+export function mergerAclRules(password: string): readonly string[] {
+  const commands = [
+    ...[
+      'fcall',
+      'function',
+      'xreadgroup',
+      'xautoclaim',
+      'xclaim',
+      'xpending',
+      'xack',
+      'xdel',
+      'xlen',
+      'xrange',
+      'xadd',
+      'xtrim',
+      'type',
+      'memory|usage',
+    ],
+    ...[
+      'xgroup',
+      'xinfo',
+      'set',
+      'get',
+      'del',
+      'exists',
+      'rpush',
+      'pexpire',
+      'time',
+      'hset',
+      'hdel',
+      'hgetall',
+      'hkeys',
+    ],
+    ...[
+      'hello',
+      'auth',
+      'ping',
+      'info',
+      'config|get',
+      'client|setname',
+      'client|id',
+      'client|unblock',
+      'client|no-evict',
+      // For `health`. Redis cannot allow this without also allowing ACL LOG RESET.
+      'acl|log',
+    ],
+  ];
+  return [
+    'reset',
+    'on',
+    `#${createHash('sha256').update(password).digest('hex')}`,
+    'resetchannels',
+    '-@all',
+    ...commands.map((c) => `+${c}`),
+    '~colonnade:bridge:*',
+  ];
+}

@@ -1,0 +1,33 @@
+// The mergers' X25519 key pair for the sealed bridge. Each key is 32 bytes, encoded as base64.
+import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
+import { ColonnadeError } from '../errors.ts';
+
+const KEY_BYTES = 32;
+/** The PKCS #8 prefix of an X25519 key (RFC 8410). `node:crypto` does not accept raw private keys. */
+const PKCS8_START = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+/** Private and public keys have the same format. */
+export function isBridgeKey(text: string): boolean {
+  return /^[A-Za-z0-9+/]{43}=$/u.test(text);
+}
+
+/** Creates a private key. Any 32 bytes are a valid X25519 key. */
+export function createBridgeKey(): string {
+  return randomBytes(KEY_BYTES).toString('base64');
+}
+
+/**
+ * Derives the public key, which masters set as their `bridge_key` option.
+ * @param file the key's source, for the error message
+ * @throws ColonnadeError `misconfigured`
+ */
+export function publicBridgeKey(privateKey: string, file: string): string {
+  if (!isBridgeKey(privateKey))
+    throw new ColonnadeError(
+      'misconfigured',
+      `${file} does not contain a bridge key (32 bytes in base64): create one with "colonnade bridge-key FILE"`,
+    );
+  const der = Buffer.concat([PKCS8_START, Buffer.from(privateKey, 'base64')]);
+  const publicKey = createPublicKey(createPrivateKey({ key: der, format: 'der', type: 'pkcs8' }));
+  return publicKey.export({ format: 'der', type: 'spki' }).subarray(-KEY_BYTES).toString('base64');
+}

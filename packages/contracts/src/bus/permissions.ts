@@ -1,0 +1,258 @@
+import {
+  AUDIT_ALERT_SUBJECT,
+  AUDIT_ANCHOR_STREAM,
+  AUDIT_DEAD_STREAM,
+  AUDIT_STREAM,
+  auditAnchorSubject,
+  auditDeadSubject,
+  auditSubject,
+} from '../audit/audit.ts';
+import { auditSearch, auditSearchCopy } from '../audit/search.ts';
+import {
+  EVENT_TYPES,
+  EVENTS_STREAM,
+  eventSubject,
+  GENERATION_EVENT_TYPES,
+  KEY_EVENT_TYPES,
+  TLS_EVENT_TYPES,
+} from '../events/events.ts';
+import {
+  EVENTS_DEAD_STREAM,
+  EVENTS_DEAD_SUBJECTS,
+  SERVICE_EVENTS_STREAM,
+  SERVICE_EVENTS_SUBJECTS,
+} from '../events/service-events.ts';
+import { estateNoteOutcomes, estateNoteVerdicts } from '../health/minion-states.ts';
+import { VITALS_SUBJECT } from '../health/vitals.ts';
+import {
+  HOOK_HISTORY_PREFIX,
+  HOOK_HISTORY_STREAM,
+  hooksGenerate,
+  hooksRetry,
+  hooksRun,
+} from '../hooks/hooks.ts';
+import {
+  hooksGeneration,
+  hooksGenerations,
+  hooksHistory,
+  hooksList,
+  hooksPolicyDiff,
+  hooksProgress,
+  hooksTry,
+} from '../hooks/views.ts';
+import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../http/shared-files.ts';
+import { WORKLOAD_ENDPOINTS } from '../identity/workload.ts';
+import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '../kms/authorities.ts';
+import { kmsBundle, kmsRelease } from '../kms/bundles.ts';
+import { kmsFields } from '../kms/fields.ts';
+import * as keys from '../kms/keys.ts';
+import * as kms from '../kms/kms.ts';
+import { kmsSignIn, kmsTradeToken } from '../kms/sign-in.ts';
+import {
+  KMS_BARRIER_SUBJECT,
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+  KMS_STREAMS,
+  KMS_USED_PREFIX,
+} from '../kms/state.ts';
+import { hooksAccepted, hooksMinionPolicies } from '../pillars/accepted.ts';
+import { estateGenerate, estateListTouched, estateRegisterMinion, estateTotals } from '../pillars/estate.ts';
+import { mergerCompile, mergerExplain, mergerRefresh } from '../pillars/merger.ts';
+import { TASK_STATES_STREAM, TASK_STATES_SUBJECTS } from '../pillars/task-states.ts';
+import { tlsPlan, tlsStatus } from '../tls.ts';
+import { auditCopyConsumer, POSSIBLE_CONSUMERS, provisionerRights, readerRights } from './consumers.ts';
+import { BUS_USERS, type BusUser, type Endpoint } from './endpoints.ts';
+
+/** All endpoints. Permissions, documentation and tests are generated from this list. */
+export const ENDPOINTS: readonly Endpoint[] = [
+  kms.kmsSeal,
+  kmsFields,
+  kms.kmsOpenForApi,
+  kms.kmsVerifyForApi,
+  kms.kmsReseal,
+  kms.kmsCheck,
+  kms.kmsTypes,
+  kms.kmsRewrap,
+  kms.kmsOpenForMerger,
+  kmsBundle,
+  kmsRelease,
+  kms.kmsMac,
+  kms.kmsPutReader,
+  kms.kmsDeleteReader,
+  kms.kmsHasBootstrap,
+  kmsSignIn,
+  kmsTradeToken,
+  kms.kmsIssueMaster,
+  kms.kmsRevokeIdentity,
+  keys.kmsListKeys,
+  keys.kmsRotateKey,
+  keys.kmsSetMinVersion,
+  keys.kmsDestroyKey,
+  keys.kmsUndestroyKey,
+  kmsListAuthorities,
+  kmsCreateAuthority,
+  kmsRotateAuthority,
+  kms.kmsJwks,
+  ...WORKLOAD_ENDPOINTS,
+  mergerExplain,
+  estateRegisterMinion,
+  estateGenerate,
+  hooksRun,
+  hooksGenerate,
+  hooksProgress,
+  hooksRetry,
+  hooksList,
+  hooksTry,
+  hooksHistory,
+  hooksGenerations,
+  hooksGeneration,
+  hooksPolicyDiff,
+  hooksAccepted,
+  hooksMinionPolicies,
+  mergerCompile,
+  mergerRefresh,
+  estateListTouched,
+  estateTotals,
+  estateNoteOutcomes,
+  estateNoteVerdicts,
+  auditSearch,
+  auditSearchCopy,
+  tlsStatus,
+  tlsPlan,
+];
+
+/**
+ * The users that run as NATS micro services. They respond to the operator's `$SRV` requests even if they serve no
+ * endpoints.
+ */
+export const SERVICES: ReadonlySet<BusUser> = new Set([
+  'pillar-api',
+  'pillar-merger',
+  'crypto-kms',
+  'hook-runner',
+  'tls-rotator',
+  'audit-sink',
+]);
+
+/**
+ * The subjects that a NATS user may publish and subscribe to. Nothing else is allowed, and `allow_responses` is never
+ * used.
+ */
+export type BusRights = { publish: readonly string[]; subscribe: readonly string[] };
+
+/** Replies to a user arrive under this prefix, and the user cannot subscribe to any other inbox. */
+export function inboxPrefix(user: BusUser): string {
+  return `_INBOX.${user}`;
+}
+
+/** The prefixes that a service may reply to: the inboxes of its callers, and of the two users that monitor services. */
+export function replyPrefixes(server: BusUser): readonly string[] {
+  const callers = new Set(ENDPOINTS.filter((e) => e.server === server).flatMap((e) => e.callers));
+  if (SERVICES.has(server)) callers.add('operator').add('pillar-api');
+  return [...callers].map((caller) => `${inboxPrefix(caller)}.`);
+}
+
+const infoOf = (stream: string) => `$JS.API.STREAM.INFO.${stream}`;
+/** The streams in every installation. Only the provisioner can create them, and nobody can delete them. */
+export const STREAMS: readonly string[] = [
+  EVENTS_STREAM,
+  AUDIT_STREAM,
+  AUDIT_DEAD_STREAM,
+  AUDIT_ANCHOR_STREAM,
+  TASK_STATES_STREAM,
+  SERVICE_EVENTS_STREAM,
+  EVENTS_DEAD_STREAM,
+];
+
+/** `STREAMS` plus the optional streams. */
+export const POSSIBLE_STREAMS: readonly string[] = [
+  ...STREAMS,
+  ...KMS_STREAMS,
+  SHARED_FILES_STREAM,
+  HOOK_HISTORY_STREAM,
+];
+
+/** The permission to read a stream's entries directly. It avoids a consumer, which could deliver to any subject. */
+function readEntries(stream: string): string {
+  return `$JS.API.DIRECT.GET.${stream}`;
+}
+
+/** The subjects that each user publishes to besides its requests and replies. */
+const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
+  'pillar-api': [
+    ...[...EVENT_TYPES.map(eventSubject), auditSubject('pillar-api')],
+    // `GET /health` needs the running services, stream sizes and reader lag. None of these subjects exposes a message.
+    ...['$SRV.PING', '$SRV.INFO', '$SRV.STATS', VITALS_SUBJECT, ...POSSIBLE_STREAMS.map(infoOf)],
+    ...POSSIBLE_CONSUMERS.map(({ stream, durable }) => `$JS.API.CONSUMER.INFO.${stream}.${durable}`),
+    // Events from outside services, and dead letters for those that are rejected.
+    ...[SERVICE_EVENTS_SUBJECTS, EVENTS_DEAD_SUBJECTS],
+    // pillar-api reads events in order to list them and to copy them into subscribers' inboxes.
+    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(readEntries),
+    // To free up space, pillar-api purges the service events that every reader has handled.
+    `$JS.API.STREAM.PURGE.${SERVICE_EVENTS_STREAM}`,
+    // Only pillar-api writes task states. It also reads them, to correct entries left by an earlier process.
+    ...[TASK_STATES_SUBJECTS, readEntries(TASK_STATES_STREAM)],
+    ...[`${SHARED_FILES_PREFIX}.>`, `$JS.API.STREAM.MSG.GET.${SHARED_FILES_STREAM}`],
+  ],
+  'pillar-merger': [auditSubject('pillar-merger')],
+  'crypto-kms': [
+    ...[auditSubject('crypto-kms'), readEntries(TASK_STATES_STREAM)],
+    ...KEY_EVENT_TYPES.map(eventSubject),
+    ...[KMS_SNAPSHOT_SUBJECT, KMS_BARRIER_SUBJECT, readEntries(KMS_STATE_STREAM), `${KMS_USED_PREFIX}.*`],
+  ],
+  'audit-sink': [
+    auditSubject('audit-sink'),
+    auditDeadSubject('file'),
+    auditDeadSubject('webhook'),
+    auditDeadSubject('ingest'),
+    auditAnchorSubject('file'),
+    // audit-sink only reads the stream's usage and identity. It needs no permission to trim the stream, which trims
+    // itself.
+    infoOf(AUDIT_STREAM),
+    AUDIT_ALERT_SUBJECT,
+  ],
+  'tls-rotator': [...TLS_EVENT_TYPES.map(eventSubject), auditSubject('tls-rotator')],
+  // Events whose hooks keep failing become dead letters.
+  'hook-runner': [
+    auditSubject('hook-runner'),
+    infoOf(EVENTS_STREAM),
+    EVENTS_DEAD_SUBJECTS,
+    ...GENERATION_EVENT_TYPES.map(eventSubject),
+    ...[`${HOOK_HISTORY_PREFIX}.>`, infoOf(HOOK_HISTORY_STREAM), readEntries(HOOK_HISTORY_STREAM)],
+  ],
+  // `verify` depends on reading the anchors, which contain hashes but no records.
+  operator: [
+    '$SRV.>',
+    '$JS.API.STREAM.NAMES',
+    '$JS.API.STREAM.LIST',
+    ...POSSIBLE_STREAMS.map(infoOf),
+    // Shows each reader's lag without allowing access to messages.
+    ...POSSIBLE_CONSUMERS.map(({ stream, durable }) => `$JS.API.CONSUMER.INFO.${stream}.${durable}`),
+    `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
+    // The operator must be able to read dead letters: records with masked secrets, and refused events.
+    ...[AUDIT_DEAD_STREAM, EVENTS_DEAD_STREAM].map(readEntries),
+  ],
+  provisioner: [
+    ...POSSIBLE_STREAMS.flatMap((s) => [`$JS.API.STREAM.CREATE.${s}`, `$JS.API.STREAM.UPDATE.${s}`]),
+    ...POSSIBLE_STREAMS.map(infoOf),
+    ...POSSIBLE_CONSUMERS.flatMap(provisionerRights),
+    `$JS.API.CONSUMER.DELETE.${AUDIT_STREAM}.${auditCopyConsumer.durable}`,
+    // The provisioner writes an audit record of the messages that a removed reader will never receive.
+    auditSubject('provisioner'),
+  ],
+};
+
+export function busRights(user: BusUser): BusRights {
+  const asks = ENDPOINTS.filter((e) => e.callers.includes(user)).map((e) => e.subject);
+  const answers = ENDPOINTS.filter((e) => e.server === user).map((e) => `${e.subject} ${user}`);
+  const replies = replyPrefixes(user).map((prefix) => `${prefix}>`);
+  const consumes = POSSIBLE_CONSUMERS.filter((c) => c.user === user).flatMap(readerRights);
+  return {
+    publish: [...asks, ...replies, ...OWN_PUBLISH[user], ...consumes],
+    subscribe: [`${inboxPrefix(user)}.>`, ...answers, ...(SERVICES.has(user) ? ['$SRV.>'] : [])],
+  };
+}
+
+export function allBusRights(): ReadonlyMap<BusUser, BusRights> {
+  return new Map(BUS_USERS.map((user) => [user, busRights(user)]));
+}

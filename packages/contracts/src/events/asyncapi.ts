@@ -1,0 +1,82 @@
+import { z } from 'zod';
+import {
+  AUDIT_ANCHOR_SUBJECTS,
+  AUDIT_DEAD_SUBJECTS,
+  AUDIT_SUBJECTS,
+  zAuditAnchor,
+  zAuditEvent,
+  zAuditEventList,
+} from '../audit/audit.ts';
+import { ENDPOINTS } from '../bus/permissions.ts';
+import { type AnyEventType, EVENT_DATA } from './data.ts';
+import { zDeadLetter } from './dead-letters.ts';
+import { eventSubject, zCloudEvent } from './events.ts';
+import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './service-events.ts';
+
+type Json = Record<string, unknown>;
+
+/** Builds the AsyncAPI 3.0 document for the bus: endpoints, events and the audit stream. */
+export function buildAsyncApi(): Json {
+  const channels: Json = {};
+  const operations: Json = {};
+  for (const endpoint of ENDPOINTS) {
+    channels[endpoint.name] = channel(endpoint.subject, {
+      request: message(endpoint.request),
+      answer: message(endpoint.response),
+    });
+    operations[endpoint.name] = {
+      action: 'receive',
+      channel: { $ref: `#/channels/${endpoint.name}` },
+      summary: `Served by ${endpoint.server}; called by ${endpoint.callers.join(', ')}.${endpoint.sealedAnswer ? ' The response is encrypted for the calling process.' : ''}`,
+      messages: [{ $ref: `#/channels/${endpoint.name}/messages/request` }],
+      reply: { messages: [{ $ref: `#/channels/${endpoint.name}/messages/answer` }] },
+    };
+  }
+  for (const [type, data] of Object.entries(EVENT_DATA)) {
+    const name = `event-${type}`;
+    channels[name] = channel(eventSubject(type as AnyEventType), {
+      event: message(zCloudEvent.extend({ data })),
+    });
+    operations[name] = { action: 'send', channel: { $ref: `#/channels/${name}` } };
+  }
+  channels.audit = channel(AUDIT_SUBJECTS, {
+    record: message(zAuditEvent),
+    records: message(zAuditEventList),
+  });
+  operations.audit = { action: 'send', channel: { $ref: '#/channels/audit' } };
+  channels['audit-dead'] = channel(AUDIT_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
+  operations['audit-dead'] = { action: 'send', channel: { $ref: '#/channels/audit-dead' } };
+  channels['events-external'] = channel(SERVICE_EVENTS_SUBJECTS, { event: message(zServiceEvent) });
+  operations['events-external'] = { action: 'send', channel: { $ref: '#/channels/events-external' } };
+  channels['events-dead'] = channel(EVENTS_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
+  operations['events-dead'] = { action: 'send', channel: { $ref: '#/channels/events-dead' } };
+  channels['audit-anchors'] = channel(AUDIT_ANCHOR_SUBJECTS, { anchor: message(zAuditAnchor) });
+  operations['audit-anchors'] = { action: 'send', channel: { $ref: '#/channels/audit-anchors' } };
+  return {
+    asyncapi: '3.0.0',
+    info: { title: 'Colonnade on NATS', version: '1', license: { name: 'Apache-2.0' } },
+    defaultContentType: 'application/json',
+    channels,
+    operations,
+  };
+}
+
+function channel(address: string, messages: Json): Json {
+  return { address, messages };
+}
+
+function message(schema: z.ZodType): Json {
+  return { payload: jsonSchemaOf(schema) };
+}
+
+/** Describes a schema as it appears on the wire: `int()` is a JSON integer, and a value can be anything. */
+function jsonSchemaOf(schema: z.ZodType): Json {
+  const { $schema: _, ...rest } = z.toJSONSchema(schema, {
+    io: 'input',
+    unrepresentable: 'any',
+    override: ({ zodSchema, jsonSchema }) => {
+      if (zodSchema._zod.def.type === 'bigint') jsonSchema.type = 'integer';
+    },
+  });
+  return rest;
+}

@@ -1,0 +1,83 @@
+import type { HealthProblem } from '../http/overview.ts';
+import { EVIDENCE, type Evidence, HEALTH_CHECKS, type HealthCheck, type HealthCheckName } from './checks.ts';
+
+/** The result of one check on one subject. Both the report and the metrics are built from findings. */
+export type Finding = {
+  check: HealthCheckName;
+  /** The subject's name, which becomes the `about` label in metrics. */
+  about: string;
+  /** The fraction of its space in use, from 0 to 1. */
+  used?: number;
+  /** The expiration time, in epoch milliseconds. */
+  endsAtMs?: number;
+  problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
+  /** The evidence that is missing because of this problem. */
+  lacks?: readonly Evidence[];
+  /** A check that says the same in more detail. The finding is left out while that check reports a problem. */
+  repeats?: HealthCheckName;
+};
+
+export const describeFill = (used: number): string => `${Math.floor(100 * used)} % full`;
+
+/** Builds the finding for a component that did not respond. */
+export function unanswering(
+  about: string,
+  title: string,
+  detail: string,
+  lacks: readonly Evidence[] = [],
+): Finding {
+  return { check: 'service', about, problem: { urgency: 'now', title, detail }, lacks };
+}
+
+/**
+ * Builds the finding for something that could not be read, when no other problem says so.
+ * @param about completes "health cannot read"
+ */
+export function unknownState(about: string, detail: string, lacks: readonly Evidence[] = []): Finding {
+  const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
+  return { check: 'unknown', about, problem, lacks };
+}
+
+/** Adds a finding for each piece of missing evidence that no problem accounts for yet. */
+export function withUnknowns(findings: readonly Finding[], missing: readonly Evidence[]): Finding[] {
+  const explained = new Set(findings.flatMap(({ problem, lacks = [] }) => (problem ? lacks : [])));
+  const advice = 'If this continues for more than a few seconds, run "colonnade status".';
+  const unexplained = missing.filter((one) => !explained.has(one));
+  return [...findings, ...unexplained.map((one) => unknownState(EVIDENCE[one], advice, [one]))];
+}
+
+/** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
+export function listProblems(findings: readonly Finding[]): HealthProblem[] {
+  const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
+    if (problem === undefined) return [];
+    const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
+      .filter(([, { needs }]) => needs.some((one) => lacks.includes(one)))
+      .map(([name]) => name);
+    return [{ kind: HEALTH_CHECKS[check].kind, check, ...problem, ...(unknown.length > 0 && { unknown }) }];
+  });
+  return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
+}
+
+/** Formats a problem as one line. */
+export function describeProblem({
+  title,
+  detail,
+  unknown,
+}: Pick<HealthProblem, 'title' | 'detail' | 'unknown'>): string {
+  return `${title}. ${detail}${unknown ? ` Until then, these checks are unknown: ${unknown.join(', ')}.` : ''}`;
+}
+
+/** When a certificate's renewal counts as overdue, and when its expiry becomes urgent, in epoch milliseconds. */
+export type ExpiryStages = { warnAtMs: number; urgentAtMs: number };
+
+/**
+ * Returns the time at which a certificate has `leftMs` or `leftShare` of its lifetime left, whichever is less. Issuers
+ * renew with a third of the lifetime left, so a smaller share is never reached by a certificate that renews on schedule.
+ */
+export function nearsEndAt(
+  endsAtMs: number,
+  lifetimeMs: number | undefined,
+  { leftMs, leftShare }: { leftMs: number; leftShare: number },
+): number {
+  return endsAtMs - Math.min(leftMs, Math.floor(leftShare * (lifetimeMs ?? Number.POSITIVE_INFINITY)));
+}

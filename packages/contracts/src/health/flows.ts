@@ -1,0 +1,148 @@
+import { z } from 'zod';
+import { int } from '../bus/codec.ts';
+
+/** How `health` describes a flow. In `what` and `advice`, `@` stands for the flow's subject, such as a master. */
+export type FlowDefinition = {
+  /** The subject of a sentence that continues with "keep failing". */
+  what: string;
+  /** The things that can be dropped, in the singular. */
+  item: string;
+  advice: string;
+  /** More advice for particular causes, each with a pattern for the last error. */
+  remedies?: readonly (readonly [cause: RegExp, advice: string])[];
+  /** The urgency of a problem under each rule. Anything not listed is `soon`. */
+  urgent?: readonly FlowRule[];
+  /** How long an item may wait, if that differs from the limit of the `waiting` check. */
+  waitMs?: number;
+};
+
+export type FlowRule = 'failing' | 'waiting' | 'dropping';
+
+const HOUR_MS = 3_600_000;
+const SEE_LOG = 'The log has the details.';
+
+export const REPLACE_MASTER_TOKEN =
+  'Run "colonnade master token create MASTER --save DIR", and replace the token file on the master.';
+
+/** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
+export const FLOWS = {
+  merges: {
+    what: 'Merges for the master @',
+    item: 'request',
+    advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
+    remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN]],
+    urgent: ['failing'],
+  },
+  outcomes: {
+    what: "Reports of minions' requests",
+    item: 'report',
+    advice:
+      "The states of minions are out of date. Check that pillar-api runs, and that NATS has loaded this release's colonnade.conf.",
+  },
+  salt_box: {
+    what: "Requests on Salt.Box's channel",
+    item: 'request',
+    advice:
+      'Unless another merger or Salt.Box answered, the masters got no reply. Check the log of pillar-merger.',
+  },
+  http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
+  store: {
+    what: 'Writes to the store',
+    item: 'write',
+    advice: 'Nothing can be changed until they work again.',
+    remedies: [
+      [
+        /locked/u,
+        'Run "fuser -v" on the file in STORE_PATH, and close the program that is not part of Colonnade.',
+      ],
+      [/full|read-only|denied|I\/O/u, "Check the free space and the permissions of the store's disk."],
+    ],
+    urgent: ['failing'],
+  },
+  job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },
+  file: {
+    what: 'Attempts to reload @',
+    item: 'file',
+    advice: 'Fix the file before the service restarts, because it will not work with this one.',
+  },
+  hook: {
+    what: 'Events held up by the hook @',
+    item: 'event',
+    advice:
+      'The hook is still running, long after its warning timeout. Check the log of hook-runner. The hook is ended at its HOOK_KILL_TIMEOUT, or when you end its process. If it needs this long, raise its HOOK_WARN_TIMEOUT.',
+    // The wait begins at the hook's warning timeout.
+    waitMs: 60_000,
+  },
+  reader: {
+    what: 'Messages for @',
+    item: 'message',
+    advice: 'Check the log of audit-sink for AUDIT, or else of hook-runner.',
+    urgent: ['failing'],
+  },
+  audit: {
+    what: 'Audit records on their way to NATS',
+    item: 'audit record',
+    advice: 'Check that NATS is running and that the stream AUDIT has room.',
+    urgent: ['failing', 'waiting', 'dropping'],
+  },
+  audit_queue: {
+    what: 'Queued audit records',
+    item: 'audit record',
+    advice: 'Check that NATS is running and that the stream AUDIT has room.',
+    urgent: ['waiting', 'dropping'],
+  },
+  audit_backend: {
+    what: 'Writes to the audit @',
+    item: 'audit record',
+    advice: 'Check the log of audit-sink.',
+    urgent: ['failing', 'dropping'],
+  },
+  publish: {
+    what: 'Plain NATS publishes from @',
+    item: 'event',
+    advice: 'The service was not told. Have it publish through JetStream, which reports each refusal.',
+  },
+  inbox: {
+    what: 'Events for the subscriber @',
+    item: 'event',
+    advice: 'Run "colonnade subscription get @". If the subscriber is gone, delete its subscription.',
+    urgent: ['failing'],
+    // A subscriber may poll only once a day, or pause for a weekend.
+    waitMs: 72 * HOUR_MS,
+  },
+  generations: {
+    what: 'Policy generations',
+    item: 'change',
+    advice: 'Policies are out of date. Run "colonnade generation list", and check the log of hook-runner.',
+    urgent: ['failing'],
+    // One generation of a large estate can take many minutes.
+    waitMs: HOUR_MS,
+  },
+  refreshes: {
+    what: 'Pillar refreshes',
+    item: 'refresh request',
+    advice:
+      'Some minions may still have their old pillars. Check pillar-merger and Redis, then refresh them.',
+  },
+  rotations: { what: 'Passes over the IngressTLS @', item: 'pass', advice: 'Run "colonnade tls status".' },
+} as const satisfies Record<string, FlowDefinition>;
+
+export type FlowName = keyof typeof FLOWS;
+
+const zAmount = int({ min: 0 });
+
+/**
+ * What one process knows about one flow. It reports durations instead of times, because the hosts' clocks may differ.
+ */
+export const zFlowState = z.object({
+  /** A later release may send a name that this one does not know. */
+  name: z.string(),
+  about: z.string(),
+  /** The current run of failures: how many there were, and the time between the first and the last. */
+  failures: z.object({ count: zAmount, span_ms: zAmount, error: z.string() }).optional(),
+  /** The oldest item has waited at least this long. */
+  waiting_ms: zAmount.optional(),
+  /** The current run of drops, which ends after an hour without one. */
+  drops: z.object({ count: zAmount, cause: z.string() }).optional(),
+});
+export type FlowState = z.infer<typeof zFlowState>;

@@ -1,0 +1,68 @@
+import { z } from 'zod';
+import { int, writeJson } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { LIMITS } from '../limits.ts';
+
+/** Whether a minion has its current pillar. The first state that matches applies. */
+export const MINION_STATES = ['failed', 'rejected', 'unknown', 'behind', 'current'] as const;
+export type MinionStateName = (typeof MINION_STATES)[number];
+
+/**
+ * Why a request failed. `data`: a value can't be resolved, decrypted or sent. `refusal`: it was denied or invalid.
+ * `passing`: an outage, or data that has changed since, so the next request may well succeed.
+ */
+export const MINION_FAULTS = ['data', 'refusal', 'passing'] as const;
+export type MinionFault = (typeof MINION_FAULTS)[number];
+
+/** Callers must not be able to fill the store. */
+const zText = z.string().max(512);
+const minion = { master: z.string(), id: z.string() };
+const request = { ...minion, at_ms: int(), pillarenv: zText.optional() };
+
+/** How a minion's request ended. `generation` is set if the pillar came from one. */
+const zMinionOutcome = z.union([
+  z.object({ ...request, clock: int(), generation: zText.optional() }),
+  z.object({ ...request, fault: z.enum(MINION_FAULTS), code: zText, reason: zText }),
+]);
+export type MinionOutcome = z.infer<typeof zMinionOutcome>;
+
+/** Reports the newest outcome of some minions, and when masters last got a pillar. Idempotent. */
+export const estateNoteOutcomes = defineEndpoint({
+  subject: subjectOf('estate', 'note-outcomes'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  wire: { writeRequest: writeJson },
+  request: z.object({
+    outcomes: z.array(zMinionOutcome).max(LIMITS.pageRows),
+    served: z.array(z.object({ master: z.string(), at_ms: int() })),
+  }),
+  response: z.strictObject({}),
+});
+
+/** A generation's result for one minion. */
+const zMinionVerdict = z.object({
+  ...minion,
+  /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
+  compiled: z.object({ digest: zText, clock: int() }).optional(),
+  /** If its master serves generations: the one that it is now served from. */
+  accepted: zText.optional(),
+  is_rejected: z.boolean(),
+});
+export type MinionVerdict = z.infer<typeof zMinionVerdict>;
+
+/** Reports some of a generation's minions, before the generation ends. Idempotent. */
+export const estateNoteVerdicts = defineEndpoint({
+  subject: subjectOf('estate', 'note-verdicts'),
+  server: 'pillar-api',
+  callers: ['hook-runner'],
+  request: z.object({
+    generation: zText,
+    verdicts: z.array(zMinionVerdict).max(LIMITS.pageRows),
+    /**
+     * Sent with the last part. `follows` is the previous generation, whose report this one builds on. It is absent if
+     * there was none, or if this generation compiled every minion.
+     */
+    end: z.object({ follows: z.string().optional() }).optional(),
+  }),
+  response: z.strictObject({}),
+});

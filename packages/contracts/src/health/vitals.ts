@@ -1,0 +1,117 @@
+import { z } from 'zod';
+import { zTimedBridgeKeyUse } from '../bridge/key-use.ts';
+import { int } from '../bus/codec.ts';
+import { zFlowState } from './flows.ts';
+
+/** Every service process responds on this subject, as it does on `$SRV.PING`. */
+export const VITALS_SUBJECT = '$SRV.VITALS';
+
+const zAmount = int({ min: 0 });
+
+/** A server of MongoDB, Redis or Sentinel. `fault` completes a sentence about it, and is null if it works. */
+export const zMember = z.object({ kind: z.string(), address: z.string(), fault: z.string().nullable() });
+export type Member = z.infer<typeof zMember>;
+
+/** The last time that Redis refused a master's user. Anyone can cause `password`, but `permission` takes a login. */
+const zRedisRefusal = z.object({
+  master: z.string(),
+  kind: z.enum(['password', 'permission']),
+  at_ms: int(),
+});
+export type RedisRefusal = z.infer<typeof zRedisRefusal>;
+
+/**
+ * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
+ * more.
+ */
+export const zVitals = z.object({
+  service: z.string(),
+  host: z.string(),
+  /** The file systems that the process writes to. */
+  disks: z.array(z.object({ folder: z.string(), free_bytes: zAmount, total_bytes: zAmount })),
+  /** The certificates in the process's files, and those presented by the servers that it connects to. */
+  certificates: z.array(
+    z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int(), lifetime_ms: int().optional() }),
+  ),
+  /** The folders and certificate files that the process could not read. */
+  unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
+  /** The process's clock when it responded. */
+  clock_ms: int().optional(),
+  /** The failing checks of a process that is not ready, and how long each has been failing. */
+  unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
+  /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
+  members: z.array(zMember).optional(),
+  /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
+  expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
+  /** The tokens that Salt masters have used recently. */
+  master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
+  /** The streams that did not acknowledge the process's last message, and when that message was sent. */
+  unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
+  /** The flows that are failing, have items waiting or have dropped some. 0.4.0 and earlier send none. */
+  flows: z.array(zFlowState).optional(),
+  /**
+   * Sent only by hook-runner: the number of events with failed hooks that it is still retrying, and the number it gave
+   * up on.
+   */
+  failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
+  /**
+   * Sent only by hook-runner, since 0.4.0. Earlier versions respond only while they are the leader. `can_lead` is false
+   * for a standby that could not take over now. `hooks_digest` covers the names and contents of the enabled hooks.
+   * `skipped_hooks`, since 0.5.0, names as `EVENT/NAME` the files that look like hooks but cannot be executed.
+   */
+  hook_runner: z
+    .object({
+      role: z.enum(['leader', 'standby']),
+      can_lead: z.boolean(),
+      hooks_digest: z.string(),
+      skipped_hooks: z.array(z.string()).optional(),
+    })
+    .optional(),
+  /** Sent by pillar-api and crypto-kms, since 0.4.0: each sign-in issuer, and why the process cannot use it. */
+  issuers: z.array(z.object({ issuer: z.string(), fault: z.string().nullable() })).optional(),
+  /**
+   * Sent only by crypto-kms, since 0.4.0, if a command supplies its root key: the result of the last check. `paused`
+   * means that a check failed in a way that is not safe to repeat.
+   */
+  root_key: z
+    .object({ state: z.enum(['ok', 'warning', 'failed', 'paused']), cause: z.string(), at_ms: int() })
+    .optional(),
+  /** Sent only by pillar-merger, since 0.4.0: the bridge keys that masters have used recently. */
+  bridge_keys: z.array(zTimedBridgeKeyUse).optional(),
+  /** Sent only by pillar-merger, since 0.4.0: why it cannot use the bridge's Redis. Brief faults are left out. */
+  bridge_fault: z.string().optional(),
+  /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
+  redis_refusals: z.array(zRedisRefusal).optional(),
+  /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
+  salt_box_fault: z.string().optional(),
+  /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
+  salt_box_subscribers: zAmount.optional(),
+  /** Sent only by pillar-merger 0.4.0: the merges that failed because of invalid data. */
+  failed_merges: z
+    .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
+    .optional(),
+});
+export type Vitals = z.infer<typeof zVitals>;
+
+/** The vitals that each service supplies itself. The bus adds the rest. */
+export type OwnVitals = Partial<
+  Pick<
+    Vitals,
+    | 'disks'
+    | 'certificates'
+    | 'unreadable'
+    | 'unready'
+    | 'members'
+    | 'expiry_stages'
+    | 'master_tokens'
+    | 'failed_events'
+    | 'hook_runner'
+    | 'issuers'
+    | 'root_key'
+    | 'bridge_keys'
+    | 'bridge_fault'
+    | 'redis_refusals'
+    | 'salt_box_fault'
+    | 'salt_box_subscribers'
+  >
+>;

@@ -1,0 +1,92 @@
+import { z } from 'zod';
+import { int } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { secretField } from '../http/common.ts';
+import { LIMITS } from '../limits.ts';
+
+/** Events whose hooks can veto an action. The service requests the run just before it acts. */
+export const VETO_EVENTS = ['node-pre-deletion'] as const;
+export type VetoEvent = (typeof VETO_EVENTS)[number];
+
+/** `unknown` means that the runner stopped while the hook was running, so the outcome is not known. */
+export const HOOK_STATUSES = ['ok', 'warning', 'error', 'killed', 'unknown'] as const;
+export type HookStatus = (typeof HOOK_STATUSES)[number];
+
+export const zHookResult = z.strictObject({
+  hook: z.string(),
+  status: z.enum(HOOK_STATUSES),
+  reason: z.string(),
+  duration_ms: int({ min: 0 }),
+  /** The tail of the hook's output, with stderr before stdout. It could contain anything. */
+  message: secretField(z.string()),
+});
+
+/**
+ * `error` means that a hook failed or was killed, or that the hooks could not be run. The action must then not proceed.
+ */
+export const zHookRun = z.strictObject({
+  status: z.enum(['ok', 'warning', 'error']),
+  results: z.array(zHookResult),
+  /** Hooks that were skipped because an earlier one stopped the run. */
+  not_run: z.array(z.string()),
+  /** The cause of an error that did not come from a hook. */
+  fault: z.string().optional(),
+});
+export type HookRun = z.infer<typeof zHookRun>;
+
+/**
+ * Runs an event's hooks and waits for them. A concurrent request with the same `run` shares the result. A later request
+ * runs the hooks again, since the conditions they check may have changed. Errors: `unavailable` (there is no leader).
+ */
+export const hooksRun = defineEndpoint({
+  subject: subjectOf('hooks', 'run'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    event: z.enum(VETO_EVENTS),
+    run: z.string().min(1).max(512),
+    /** The subject of the event, for the history and the audit log, such as `/masters/east/minions/web-1`. */
+    subject: z.string().min(1).max(1024),
+    /** The user who asked for the action. */
+    by: z.string().min(1).max(256),
+    parameters: z.record(
+      z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is not a hook variable'),
+      z.string().max(LIMITS.hookParameterBytes),
+    ),
+  }),
+  response: zHookRun,
+});
+
+/** Asks for a generation of policies, either for the minions that may have changed or for all of them. */
+export const hooksGenerate = defineEndpoint({
+  subject: subjectOf('hooks', 'generate'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({ all: z.boolean() }),
+  response: z.strictObject({}),
+});
+
+/**
+ * Reruns the failed hooks of a service's event, with the usual retries. Without `subject` and `event`, hook-runner uses
+ * its own copy of the event, or fails with `not_found`.
+ */
+export const hooksRetry = defineEndpoint({
+  subject: subjectOf('hooks', 'retry'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    subject: z.string().optional(),
+    seq: int({ min: 1 }),
+    event: z.string().optional(),
+  }),
+  response: z.strictObject({}),
+});
+
+/** Used with HOOKS_HISTORY_COPY. Holds one message for each row of hook-runner's history, plus the leader's lease. */
+export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
+export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
+/**
+ * The subject of the lease that names the leading hook-runner. It has the form of a history row's subject, so that
+ * earlier releases skip it.
+ */
+export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;

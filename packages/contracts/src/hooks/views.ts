@@ -1,0 +1,251 @@
+import { z } from 'zod';
+import { int, zValue } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { pageOf, secretField, zTime } from '../http/common.ts';
+import { LIMITS } from '../limits.ts';
+import { zMasterId, zMinionId } from '../names.ts';
+import { zHookResult } from './hooks.ts';
+
+/**
+ * hook-runner's endpoints for inspecting hooks and generations, and for running hooks manually. pillar-api relays them.
+ */
+
+/** The name of a folder in `hooks.d`. */
+export const zHookEventName = z
+  .string()
+  .regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,5}$/u, 'is not an event that has hooks');
+
+const zPage = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
+
+const zHookView = z.strictObject({
+  name: z.string(),
+  warn_ms: int({ min: 0 }),
+  kill_ms: int({ min: 0 }),
+  /** Settings in the hook's header that cannot be parsed. */
+  faults: z.array(z.string()),
+  /** Why the hook cannot be run, in which case it counts as failed. */
+  fault: z.string().optional(),
+});
+
+export const zHookFolder = z.strictObject({
+  event: z.string(),
+  /** Describes when this event's hooks run. */
+  when: z.string(),
+  veto: z.boolean(),
+  parameters: z.array(z.strictObject({ name: z.string(), meaning: z.string() })),
+  /** In the order they run. */
+  hooks: z.array(zHookView),
+  /** The other entries in the folder, each with the reason why it is not a hook. */
+  ignored: z.array(z.strictObject({ name: z.string(), why: z.string() })),
+  /** Why the folder cannot be read. */
+  fault: z.string().optional(),
+});
+export type HookFolder = z.infer<typeof zHookFolder>;
+export const zHookFolderPage = pageOf(zHookFolder);
+
+export const hooksList = defineEndpoint({
+  subject: subjectOf('hooks', 'list'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({ event: zHookEventName.optional() }),
+  response: z.strictObject({ events: z.array(zHookFolder) }),
+});
+
+/** `POST /hooks/{event}/run` */
+export const zManualRunRequest = z.strictObject({
+  /** All of the event's parameters, except those that the runner fills in itself. */
+  parameters: z
+    .record(
+      z.string().regex(/^[A-Z][A-Z_]{0,63}$/u, 'is not a hook variable'),
+      z
+        .string()
+        .max(LIMITS.hookParameterBytes)
+        .refine(
+          (s) => !s.includes('\0') && s.isWellFormed(),
+          'has a character that an environment variable cannot hold',
+        ),
+    )
+    .optional(),
+  /** Only report which hooks would run, and with which environment. */
+  dry_run: z.boolean('must be true or false').optional(),
+});
+
+export const zManualRunResult = z.strictObject({
+  event: z.string(),
+  /** The run's name in the history, or null for a dry run. */
+  run: z.string().nullable(),
+  status: z.enum(['ok', 'warning', 'error']).nullable(),
+  /** The complete environment passed to the hooks. */
+  environment: z.record(z.string(), z.string()),
+  /** The folder the hooks run in. */
+  folder: z.string(),
+  results: z.array(zHookResult),
+  /** A dry run lists all hooks here. */
+  not_run: z.array(z.string()),
+  fault: z.string().optional(),
+});
+
+/**
+ * Runs an event's hooks manually. The event itself does not happen: no minion is deleted, and no generation starts.
+ * Errors: bad_request (unknown event, missing or unexpected parameter), unavailable.
+ */
+export const hooksTry = defineEndpoint({
+  subject: subjectOf('hooks', 'try'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: zManualRunRequest.extend({ event: zHookEventName, by: z.string().min(1).max(256) }),
+  response: zManualRunResult,
+});
+
+export const zHookRunView = z.strictObject({
+  run: z.string(),
+  event: z.string(),
+  subject: z.string(),
+  /** The event ID that the publishing service chose. */
+  event_id: z.string().optional(),
+  begun_at: zTime,
+  /** Null while the hooks are still running. */
+  ended_at: zTime.nullable(),
+  status: z.enum(['ok', 'warning', 'error']).nullable(),
+  fault: z.string().optional(),
+  /** `message` is filled in only for hooks that did not succeed cleanly. */
+  results: z.array(
+    zHookResult.extend({
+      /** The hook exceeded its warning threshold. */
+      slow: z.boolean(),
+    }),
+  ),
+  /** Hooks that were skipped because an earlier one stopped the run. */
+  not_run: z.array(z.string()),
+});
+export const zHookRunPage = pageOf(zHookRunView);
+
+/** During an upgrade, an older hook-runner responds without these fields. */
+const zReportedRun = zHookRunView.extend({
+  results: z.array(
+    zHookRunView.shape.results.element.extend({
+      message: secretField(z.string().default('')),
+      slow: z.boolean().default(false),
+    }),
+  ),
+  not_run: z.array(z.string()).default([]),
+});
+
+export const hooksHistory = defineEndpoint({
+  subject: subjectOf('hooks', 'history'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  /** Runs include `event_id` only if `event_ids` is set, because an older pillar-api rejects that field. */
+  request: z.strictObject({
+    event: zHookEventName.optional(),
+    event_ids: z.literal(true).optional(),
+    ...zPage,
+  }),
+  /** Newest first. */
+  response: z.strictObject({ runs: z.array(zReportedRun), next: z.string().optional() }),
+});
+
+const generationFields = {
+  /** The time at which the generation started. */
+  id: zTime,
+  ended_at: zTime,
+  status: z.enum(['finished', 'failed']),
+  /** Treated as secret because it can include the output of the hook that stopped the generation. */
+  reason: secretField(z.string()).optional(),
+  updated_count: int({ min: 0 }),
+  failed_count: int({ min: 0 }),
+};
+export const zGenerationView = z.strictObject(generationFields);
+export const zGenerationPage = pageOf(zGenerationView);
+
+/** The most recent changes that triggered a generation, such as `pillar.updated motd at clock 42`. */
+const zCauses = z.array(z.string());
+
+/** `GET /generations/current` */
+export const zGenerationProgress = z.strictObject({
+  /** `minions` is 0 until the affected minions are known. */
+  running: z
+    .strictObject({ id: zTime, step: z.string(), minions: int(), done: int(), causes: zCauses })
+    .nullable(),
+  /** Whether changes are waiting for the next generation. */
+  is_due: z.boolean(),
+  /** The last generation that has ended. */
+  last: zTime.nullable(),
+});
+
+export const hooksProgress = defineEndpoint({
+  subject: subjectOf('hooks', 'progress'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({}),
+  response: zGenerationProgress,
+});
+
+const zMinionRef = z.strictObject({ master: z.string(), minion_id: z.string() });
+export const zGenerationDetail = z.strictObject({
+  ...generationFields,
+  /**
+   * Whether Salt was told to refresh the updated minions. `waiting`: their masters have not been notified yet.
+   * `dropped`: notification kept failing and was abandoned. `off`: the refresh hook is disabled. Absent if there is
+   * nothing to refresh or the state is unknown.
+   */
+  refresh: z.enum(['notified', 'waiting', 'dropped', 'off']).optional(),
+  causes: zCauses.optional(),
+  timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
+  /** Minions with new policies, at most LIMITS.generationMinions. */
+  updated: z.array(zMinionRef),
+  /** Minions that keep their old policies and are not told to refresh. The same limit applies. */
+  failed: z.array(zMinionRef.extend({ reason: secretField(z.string()), refresh: z.literal('withheld') })),
+  /** The number of minions omitted from the two lists because of the limit. The counts include them. */
+  names_left_out: int({ min: 0 }),
+});
+
+export const hooksGenerations = defineEndpoint({
+  subject: subjectOf('hooks', 'generations'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject(zPage),
+  /** Newest first. */
+  response: z.strictObject({ generations: z.array(zGenerationView), next: z.string().optional() }),
+});
+
+/** Errors: not_found. */
+export const hooksGeneration = defineEndpoint({
+  subject: subjectOf('hooks', 'generation'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
+  request: z.strictObject({ id: zTime, explained: z.boolean().optional() }),
+  response: zGenerationDetail,
+});
+
+/** A top-level key that differs between two compiled pillars. */
+export const zPolicyChange = z.strictObject({
+  name: z.string(),
+  kind: z.enum(['added', 'removed', 'changed']),
+  is_secret: z.boolean(),
+  /** Omitted for secrets, and when the values together exceed LIMITS.diffBytes. */
+  before: zValue.optional(),
+  after: zValue.optional(),
+});
+
+export const zPolicyDiff = z.strictObject({
+  master: z.string(),
+  minion_id: z.string(),
+  /** When the current and the previous policies took effect. `before_at` is null if there were none before. */
+  at: zTime,
+  before_at: zTime.nullable(),
+  changes: z.array(zPolicyChange),
+  /** Whether the values were omitted because they are too large in total. */
+  values_left_out: z.boolean(),
+});
+export type PolicyDiff = z.infer<typeof zPolicyDiff>;
+
+/** Compares a minion's current policies with its previous ones. Errors: not_found (it has none). */
+export const hooksPolicyDiff = defineEndpoint({
+  subject: subjectOf('hooks', 'policy-diff'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({ master: zMasterId, minion_id: zMinionId }),
+  response: zPolicyDiff,
+});

@@ -1,0 +1,133 @@
+// The `sign_in` block of colonnade.yaml, which is also the content of SIGN_IN_FILE.
+import { z } from 'zod';
+import { zRole, zScope } from '../http/tokens.ts';
+import { LIMITS } from '../limits.ts';
+
+/** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
+function wholeNumber(min: number, max: number) {
+  const range = `must be a whole number from ${min} to ${max}`;
+  return z.coerce.number(range).int(range).min(min, range).max(max, range);
+}
+const zFlag = z.union([z.boolean(), z.stringbool()], 'must be true or false');
+
+/** Accepts https URLs and loopback http URLs, without credentials. */
+export function isSafeUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const { protocol, hostname, username, password } = new URL(text);
+  if (username !== '' || password !== '') return false;
+  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  return protocol === 'https:' || (protocol === 'http:' && isLoopback);
+}
+
+const SAFE_URL = 'must be an https URL, or an http URL of localhost';
+const zText = z.string().min(1, 'is empty');
+/**
+ * The minimum lifetime outlasts an ID token, so crypto-kms remembers a used token for as long as it could be replayed.
+ */
+const zLife = wholeNumber(900, 86_400);
+
+const zRoleLine = z.strictObject({ role: zRole, ...zScope.shape });
+/** A role, for the whole estate or in a scope. */
+export type RoleLine = z.infer<typeof zRoleLine>;
+
+export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleLine): boolean {
+  return tgt_types === undefined && collections === undefined && name_prefixes === undefined;
+}
+
+const hasFittingScope = (line: RoleLine) =>
+  isForWholeEstate(line) || !['admin', 'auditor'].includes(line.role);
+const NO_SCOPE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
+
+/** Each line gives a role to the members of a group. */
+export const zGroupRoles = z
+  .array(zRoleLine.extend({ group: zText.max(LIMITS.oidcGroupChars) }).refine(hasFittingScope, NO_SCOPE))
+  .min(1)
+  .max(LIMITS.oidcGroupRoles);
+export type GroupRole = z.infer<typeof zGroupRoles>[number];
+
+const zPeople = z.strictObject({
+  issuer: z.string().refine(isSafeUrl, SAFE_URL),
+  client_id: zText,
+  scopes: z
+    .array(zText)
+    .refine((scopes) => scopes.includes('openid'), 'must include openid')
+    .refine((scopes) => !scopes.includes('offline_access'), 'remove offline_access: no refresh token is used')
+    .default(['openid']),
+  name_claim: zText.default('sub'),
+  groups_claim: zText.default('groups'),
+  device: zFlag.default(false),
+  life_s: zLife.default(8 * 3600),
+  roles: zGroupRoles,
+});
+export type PeopleSettings = z.infer<typeof zPeople>;
+
+export const zCiRuleName = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][\w.-]{0,63}$/u,
+    'must be 1–64 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit',
+  );
+
+const zCiRule = z
+  .strictObject({
+    name: zCiRuleName,
+    issuer: zText,
+    jwks: z.object({ keys: z.array(z.looseObject({ kty: zText })).min(1) }).optional(),
+    claims: z
+      .record(zText, z.string('must be a quoted string').min(1, 'is empty'))
+      .refine(
+        (claims) => Object.keys(claims).some((name) => name === 'sub' || name.endsWith('_id')),
+        'must include sub or a claim that ends in _id, or other projects on the platform could sign in',
+      ),
+    life_s: zLife.default(900),
+    roles: z
+      .array(
+        zRoleLine
+          .refine(hasFittingScope, NO_SCOPE)
+          .refine(({ role }) => role !== 'admin', 'a job cannot be an admin'),
+      )
+      .max(LIMITS.scopedRoles),
+  })
+  .refine(({ issuer, jwks }) => jwks !== undefined || isSafeUrl(issuer), {
+    error: `${SAFE_URL}, unless jwks has its keys`,
+    path: ['issuer'],
+  });
+export type CiRule = z.infer<typeof zCiRule>;
+
+/** The name of the rule that `root_public_key` adds. */
+export const ROOT_KEY_RULE = 'root-key';
+/** The name of the rule that `colonnade deploy` adds in place of a retired bootstrap token. */
+export const DOCTOR_RULE = 'doctor';
+
+/** `sign_in` of colonnade.yaml. */
+export const zSignInBlock = z.strictObject({
+  max_token_days: wholeNumber(1, 3660).optional(),
+  retire_bootstrap_token: zFlag.optional(),
+  people: zPeople.optional(),
+  ci: z
+    .array(zCiRule)
+    .refine((rules) => new Set(rules.map(({ name }) => name)).size === rules.length, 'a name is listed twice')
+    .refine(
+      (rules) => rules.every(({ name }) => name !== ROOT_KEY_RULE),
+      `the name ${ROOT_KEY_RULE} is reserved`,
+    )
+    .default([]),
+});
+
+/** SIGN_IN_FILE. `url` is where clients reach the API. */
+export const zSignInSettings = zSignInBlock
+  .extend({
+    url: z
+      .string(SAFE_URL)
+      .refine(isSafeUrl, SAFE_URL)
+      .transform((url) => url.replace(/\/+$/u, '')),
+    root_public_key: z
+      .string()
+      .regex(/^[\w-]{43}$/u, 'must be the output of "provision.cjs root-public-key"')
+      .optional(),
+  })
+  .refine(
+    (all) => !all.retire_bootstrap_token || (all.people && all.root_public_key),
+    'retire_bootstrap_token needs "people" and "root_public_key", or nobody could get in',
+  );
+export type SignInSettings = z.infer<typeof zSignInSettings>;

@@ -1,0 +1,303 @@
+import { z } from 'zod';
+import { int, zValue } from '../bus/codec.ts';
+import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { defineGranted, zGrant } from '../kms/grant.ts';
+import { zOpenContext } from '../kms/kms.ts';
+import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from '../names.ts';
+import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from '../pillars/pillarenv.ts';
+import { HOST_KEY, zHostSecret, zPlatformTrust } from './host-keys.ts';
+
+/**
+ * The `typ` header of a workload's token, so that no other token from the same issuer can pass for one (RFC 8725,
+ * 3.11).
+ */
+export const WORKLOAD_TOKEN_TYP = 'colonnade-workload+jwt';
+/** The `aud` claim of a token for Colonnade itself, which accepts no other audience. */
+export const WORKLOAD_AUDIENCE = 'colonnade';
+/** The maximum lifetime of a token. A workload that runs longer must renew its token. */
+export const WORKLOAD_LIFETIME_S = 15 * 60;
+/** EdDSA is the default. kube-apiserver needs ES256 or RS256. RS256 is only for other audiences. */
+const WORKLOAD_ALGORITHMS = ['EdDSA', 'ES256', 'RS256'] as const;
+export const zWorkloadAlgorithm = z.enum(
+  WORKLOAD_ALGORITHMS,
+  `must be one of ${WORKLOAD_ALGORITHMS.join(', ')}`,
+);
+export type WorkloadAlgorithm = (typeof WORKLOAD_ALGORITHMS)[number];
+/** The allowed clock skew between hosts. */
+export const WORKLOAD_SKEW_S = 5;
+/** The maximum age of the cached public keys that a service publishes or uses for verification. */
+export const JWKS_MAX_AGE_MS = 15_000;
+/**
+ * How long services keep trusting keys that they cannot refresh. After that they reject all identities, since a key may
+ * have been barred in the meantime.
+ */
+export const JWKS_TRUST_MS = 5 * 60_000;
+/**
+ * How long a client may cache keys that it fetched over HTTP. A new key is not used for signing until it has been
+ * published for longer than any client or service caches keys.
+ */
+export const JWKS_KEEP_S = 30;
+
+export const zServiceName = z
+  .string()
+  .regex(
+    /^[a-z][a-z0-9-]{0,47}$/u,
+    'a service name must be 1–48 characters from a–z 0–9 - and begin with a letter',
+  );
+
+/**
+ * The subject of an identity. `owner` is the user who created the task, and the task gets only the template defaults
+ * that this user saved. A token that is delivered to minions has no owner.
+ */
+export const zWorkload = z.discriminatedUnion('kind', [
+  z.strictObject({
+    kind: z.literal('task'),
+    task: zTaskId,
+    template: zTemplateId,
+    owner: zUserSub.optional(),
+  }),
+  z.strictObject({ kind: z.literal('minion'), master: zMasterId, minion: zMinionId }),
+  z.strictObject({ kind: z.literal('master'), master: zMasterId }),
+  z.strictObject({ kind: z.literal('service'), service: zServiceName }),
+]);
+export type Workload = z.infer<typeof zWorkload>;
+
+/** The `sid` claim names the enrollment that a token came from. Revoking it cuts off a lost host. */
+const zSid = z.string().regex(/^[A-Za-z0-9_-]{16,64}$/u);
+
+/** The claims of a workload's token. The JWT library also checks the standard ones from RFC 7519. */
+export const zWorkloadClaims = z.object({
+  iss: z.string().min(1).max(512),
+  sub: z.string().min(1).max(512),
+  aud: z.union([z.string(), z.array(z.string()).min(1).max(8)]),
+  exp: z.number().int().nonnegative(),
+  nbf: z.number().int().nonnegative(),
+  iat: z.number().int().nonnegative(),
+  jti: z.string().min(16).max(64),
+  sid: zSid.optional(),
+  /** The key version that signed the first token in this chain of renewals. Older tokens lack it. */
+  gen: z.number().int().min(1).optional(),
+  colonnade: zWorkload,
+});
+export type WorkloadClaims = z.infer<typeof zWorkloadClaims>;
+
+/** Returns the `sub` claim of a workload's token. IDs cannot contain ":", so it is unique to the workload. */
+export function workloadSubject(workload: Workload): string {
+  switch (workload.kind) {
+    case 'task':
+      return `task:${workload.task}`;
+    case 'minion':
+      return `minion:${workload.master}:${workload.minion}`;
+    case 'master':
+      return `master:${workload.master}`;
+    case 'service':
+      return `service:${workload.service}`;
+  }
+}
+
+/**
+ * The scopes whose pillars a workload may read, including secrets. A task gets its own scope and its owner's saved
+ * defaults for the template. A minion gets its own scope. A master has none, and must name a minion.
+ */
+export function ownScopes(
+  workload: Workload,
+): readonly { tgtType: 'task' | 'task_tpl' | 'minion'; tgtId: string; pillarenv: string }[] {
+  switch (workload.kind) {
+    case 'task': {
+      const { task, template, owner } = workload;
+      const own = { tgtType: 'task', tgtId: task, pillarenv: taskEnv(task) } as const;
+      if (owner === undefined) return [own];
+      return [{ tgtType: 'task_tpl', tgtId: template, pillarenv: taskTemplateEnv(template, owner) }, own];
+    }
+    case 'minion': {
+      const { master, minion } = workload;
+      return [{ tgtType: 'minion', tgtId: minion, pillarenv: minionEnv(minion, master) }];
+    }
+    case 'master':
+    case 'service':
+      return [];
+  }
+}
+
+/**
+ * Whether a workload may read a stored pillar: one in its own scopes or, for a master, in the scope of any of its
+ * minions.
+ */
+export function isOwnScope(
+  workload: Workload,
+  context: { tgt_type: string; tgt_id: string; pillarenv: string },
+): boolean {
+  if (ownScopes(workload).some((one) => isSame(one, context))) return true;
+  if (workload.kind !== 'master' || context.tgt_type !== 'minion') return false;
+  const env: ParsedEnv = parseEnv(context.pillarenv);
+  return env.kind === 'minion' && env.master === workload.master && env.minionId === context.tgt_id;
+}
+
+function isSame(
+  one: { tgtType: string; tgtId: string; pillarenv: string },
+  context: { tgt_type: string; tgt_id: string; pillarenv: string },
+): boolean {
+  return (
+    one.tgtType === context.tgt_type && one.tgtId === context.tgt_id && one.pillarenv === context.pillarenv
+  );
+}
+
+export const zWorkloadToken = z.string().min(1).max(8192);
+const zIssued = z.strictObject({
+  token: z.string(),
+  jti: z.string(),
+  /** Milliseconds since the epoch. */
+  expires_at_ms: int({ min: 0 }),
+});
+
+/** Issues a task's identity. The user who signed the grant becomes its owner. */
+export const kmsIssueTask = defineGranted({
+  subject: subjectOf('kms', 'identity-task.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'task.issue',
+  request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId }),
+  response: zIssued,
+});
+
+/** An audience chosen by the operator. Colonnade's own audiences are not allowed. */
+export const zAudience = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._:/-]{0,255}$/u,
+    'audience must be 1–256 characters from A–Z a–z 0–9 . _ : / -',
+  );
+
+/**
+ * Renews a workload's token. With `audience`, it returns a non-renewable token for that audience. With `minion`, a
+ * master gets the identity of one of its minions.
+ */
+export const kmsRenewWorkload = defineEndpoint({
+  subject: subjectOf('kms', 'identity-renew.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    token: zWorkloadToken,
+    audience: zAudience.optional(),
+    algorithm: zWorkloadAlgorithm.optional(),
+    minion: zMinionId.optional(),
+  }),
+  response: zIssued,
+});
+
+const tokenForm = { audience: zAudience.optional(), algorithm: zWorkloadAlgorithm.optional() };
+
+/** A task's `identity` block. With `file`, its minions get its token as a file. */
+export const zIdentityBlock = z
+  .strictObject({ file: z.boolean('must be true or false'), ...tokenForm })
+  .refine(({ algorithm, audience }) => algorithm === undefined || audience !== undefined, {
+    path: ['audience'],
+    error: 'is required when algorithm is set',
+  });
+export type IdentityBlock = z.output<typeof zIdentityBlock>;
+
+/**
+ * Describes the token that a task's minions get. `permit` proves that the task's creator allowed it, but is not a
+ * credential by itself.
+ */
+export const zTaskDelivery = z.strictObject({ ...tokenForm, permit: z.string().regex(/^[0-9a-f]{64}$/u) });
+export type TaskDelivery = z.output<typeof zTaskDelivery>;
+
+/** Allows masters to fetch a task's tokens for its minions. Requires a grant from the task's creator. */
+export const kmsPermitDelivery = defineGranted({
+  subject: subjectOf('kms', 'delivery-permit.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'task.issue',
+  request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId, ...tokenForm }),
+  response: zTaskDelivery,
+});
+
+/** Issues a live task's token to a master, provided that delivery was permitted. */
+export const kmsDeliverTask = defineEndpoint({
+  subject: subjectOf('kms', 'delivery-use.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: zTaskDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
+  response: zIssued,
+});
+
+export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
+/** The maximum lifetime of a one-time token. */
+export const ENROLMENT_LIFETIME_MAX_S = 7 * 86_400;
+
+/** Creates a one-time token. Requires an admin's grant. The token is shown once, and only its hash is stored. */
+export const kmsMakeEnrolment = defineGranted({
+  subject: subjectOf('kms', 'enrolment-make.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'enrolment.make',
+  request: z.strictObject({
+    grant: zGrant,
+    workload: zWorkload,
+    sid: zSid,
+    lifetime_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }),
+    /**
+     * Lets any host with a matching platform token enroll, until the enrollment is revoked. In the response, `token` is
+     * then the prefix of the host key, and the expiry is 0.
+     */
+    trust: zPlatformTrust.optional(),
+  }),
+  response: z.strictObject({ token: z.string(), expires_at_ms: int({ min: 0 }) }),
+});
+
+/**
+ * Exchanges a one-time token for a host's first identity. A host that sends `secret` also gets a long-lived key, and
+ * can retry the request.
+ */
+export const kmsEnrol = defineEndpoint({
+  subject: subjectOf('kms', 'enrolment-use.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    token: z.string().regex(ENROLMENT_TOKEN, 'is not a one-time token'),
+    secret: zHostSecret.optional(),
+  }),
+  response: zIssued.extend({ workload: zWorkload }),
+});
+
+/** Exchanges a host's long-lived key for a token. */
+export const kmsUseHostKey = defineEndpoint({
+  subject: subjectOf('kms', 'host-key-use.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a host key') }),
+  response: zIssued.extend({ workload: zWorkload }),
+});
+
+/**
+ * Decrypts secrets for a workload, authorized by its own token. The KMS checks the signature, state and scope itself.
+ */
+export const kmsOpenForWorkload = defineEndpoint({
+  subject: subjectOf('kms', 'open.workload'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    token: zWorkloadToken,
+    items: batchOf(z.strictObject({ context: zOpenContext, enc: zValue })),
+  }),
+  response: z.strictObject({ items: z.array(itemResult(zValue)) }),
+});
+
+export const WORKLOAD_ENDPOINTS = [
+  kmsIssueTask,
+  kmsRenewWorkload,
+  kmsPermitDelivery,
+  kmsDeliverTask,
+  kmsMakeEnrolment,
+  kmsEnrol,
+  kmsUseHostKey,
+  kmsOpenForWorkload,
+] as const;

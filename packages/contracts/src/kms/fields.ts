@@ -1,0 +1,38 @@
+import { FIELD_ID } from '@colonnade/value/outline';
+import { z } from 'zod';
+import { zValue } from '../bus/codec.ts';
+import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { zEnc } from '../pillars/enc.ts';
+import { zRecipe } from '../pillars/recipes.ts';
+import { zOpenContext } from './kms.ts';
+
+const zFieldId = z.string().regex(FIELD_ID);
+const zKept = z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) });
+
+/**
+ * Changes the secret fields of outlines. Each item gets a new `$enc` for the same location, containing the fields from
+ * `keep`, `also`, `set` and `generate`. No plaintext leaves crypto-kms, so no grant is needed.
+ */
+export const kmsFields = defineEndpoint({
+  subject: subjectOf('kms', 'fields.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    items: batchOf(
+      z.strictObject({
+        context: zOpenContext,
+        /** The stored `$enc`, and the IDs of the fields to keep. */
+        keep: zKept.optional(),
+        /** Fields to keep from a second `$enc` for the same location. Releases before 0.4.0 reject this. */
+        also: zKept.optional(),
+        set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
+        generate: z.array(zRecipe),
+      }),
+    ),
+  }),
+  response: z.strictObject({
+    /** `made` has an outline for each recipe, with public parts in plaintext and private parts as `!sealed`. */
+    items: z.array(itemResult(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
+  }),
+});
+export type FieldsChange = z.output<typeof kmsFields.request>['items'][number];

@@ -1,0 +1,80 @@
+import { createHash, createHmac } from 'node:crypto';
+import { z } from 'zod';
+import { encode } from '../bus/codec.ts';
+import { defineEndpoint, type Endpoint, GRANT_ACTS, type GrantAct } from '../bus/endpoints.ts';
+
+export const GRANT_AUDIENCE = 'crypto-kms';
+export const GRANT_LIFETIME_S = 30;
+
+/**
+ * The claims of a grant, which is a single-use (`jti`) HS256 JWT. Its `kid` is the ID of the user's API token, and its
+ * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `grantResource`.
+ */
+export const zGrantClaims = z.object({
+  aud: z.literal(GRANT_AUDIENCE),
+  sub: z.string().min(1),
+  act: z.enum(GRANT_ACTS),
+  res: z.string().min(1).max(8192),
+  jti: z.string().min(16).max(64),
+});
+export const zGrant = z.string().min(1).max(16384);
+
+export type GrantedEndpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = Endpoint<
+  Req,
+  Res
+> & { grant: GrantAct };
+
+/** Like `defineEndpoint`, for an endpoint whose request must carry a `grant`. */
+export function defineGranted<Req extends z.ZodType, Res extends z.ZodType>(
+  endpoint: Omit<GrantedEndpoint<Req, Res>, 'name'>,
+): GrantedEndpoint<Req, Res> {
+  return { ...defineEndpoint(endpoint), grant: endpoint.grant };
+}
+
+export type Ungranted<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
+
+/**
+ * Derives the key that signs an API token's grants. This lets crypto-kms verify a grant without ever seeing the token,
+ * and keeps pillar-api from creating one after the request that carried the token has ended.
+ * @returns 32 bytes
+ */
+export function deriveGrantKey(apiToken: string): Buffer {
+  return createHmac('sha256', apiToken).update('colonnade/grant/v1').digest();
+}
+
+/**
+ * Computes a grant's `res` claim, a digest of the endpoint and the entire request. An intercepted grant therefore
+ * cannot be used for another key or encrypted value, more permissions or a longer lifetime.
+ * @param message any grant in it is ignored
+ */
+export function grantResource<Req extends z.ZodType>(
+  endpoint: Pick<GrantedEndpoint<Req>, 'subject' | 'request'>,
+  message: Ungranted<Req>,
+): string {
+  // The schema requires a grant, and any value will do.
+  const asked = { ...message, grant: '-' } as z.output<Req>;
+  const digest = createHash('sha256').update(`${endpoint.subject}\n`).update(encode(endpoint.request, asked));
+  return `sha256:${digest.digest('hex')}`;
+}
+
+const API_TOKEN = /^col_([A-Za-z0-9]{8,32})_([A-Za-z0-9_-]{43})$/u;
+
+/** The public id of an API token `col_<id>_<43 base64url characters>`, or undefined when it is malformed. */
+export function apiTokenId(token: string): string | undefined {
+  return API_TOKEN.exec(token)?.[1];
+}
+
+/** Matches API tokens, one-time enrollment tokens and JWTs. */
+const ANY_TOKEN =
+  /(col_[A-Za-z0-9]{8,32}_|cole_[A-Za-z0-9-]{16,64}_)[\w-]{43}|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]{8,}/gu;
+
+/**
+ * Masks tokens that ended up in the wrong place, such as a full API token given instead of its ID, or a JWT in a URL.
+ */
+export function hideTokens(text: string): string {
+  if (!/cole?_|eyJ/u.test(text)) return text;
+  return text.replace(ANY_TOKEN, (_, id: string | undefined) => `${id ?? ''}*******`);
+}
+
+/** The user of the bootstrap file's API token, in pillar-api and in crypto-kms. */
+export const BOOTSTRAP_SUB = 'bootstrap-admin';

@@ -1,0 +1,90 @@
+import { z } from 'zod';
+import { int } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { defineGranted, zGrant } from './grant.ts';
+
+/** The endpoints for crypto-kms's keyring. They never expose key material. */
+
+/** The key that encrypts pillars. */
+export const PILLARS_KEY = 'pillars';
+/** The key from which the signing keys for workload identities are derived. It is never used for encryption. */
+export const IDENTITY_KEY = 'identity';
+
+export const KEY_STATES = ['prepublished', 'active', 'retired', 'destroyed'] as const;
+/** One version of a key, without the key material. Times are in milliseconds since the epoch. */
+export const zKeyVersion = z.strictObject({
+  version: int({ min: 1 }),
+  kid: z.string(),
+  state: z.enum(KEY_STATES),
+  created_at_ms: int({ min: 0 }),
+  active_from_ms: int({ min: 0 }),
+  /** When the version was destroyed, and when it will be permanently erased. Null unless it was destroyed. */
+  destroyed_at_ms: int({ min: 0 }).nullable(),
+  erase_after_ms: int({ min: 0 }).nullable(),
+  /** An upper bound on the number of encryptions. With random nonces, a key should not exceed 2^32. */
+  encryptions: int({ min: 0 }),
+});
+
+/** Lists the keys by name. The list is empty if the KMS has no keyring. */
+export const kmsListKeys = defineEndpoint({
+  subject: subjectOf('kms', 'keys-list'),
+  server: 'crypto-kms',
+  callers: ['pillar-api', 'operator'],
+  request: z.strictObject({}),
+  response: z.strictObject({
+    keys: z.array(
+      z.strictObject({
+        name: z.string(),
+        /** Older versions cannot decrypt anything. */
+        min_version: int({ min: 1 }),
+        versions: z.array(zKeyVersion),
+      }),
+    ),
+  }),
+});
+
+/** Creates the next version of a key. Requires an admin's grant for this key. */
+export const kmsRotateKey = defineGranted({
+  subject: subjectOf('kms', 'keys-rotate.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'key.rotate',
+  request: z.strictObject({ grant: zGrant, name: z.string().min(1).max(48) }),
+  response: z.strictObject({ version: zKeyVersion }),
+});
+
+const zOneVersion = z.strictObject({
+  grant: zGrant,
+  name: z.string().min(1).max(48),
+  version: int({ min: 1, max: 999_999 }),
+});
+
+/** Sets the oldest version of a key that can decrypt. Requires an admin's grant for this key and version. */
+export const kmsSetMinVersion = defineGranted({
+  subject: subjectOf('kms', 'keys-min-version.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'key.min-version',
+  request: zOneVersion,
+  response: z.strictObject({}),
+});
+
+/** Schedules a barred version for permanent erasure. Requires an admin's grant for this key and version. */
+export const kmsDestroyKey = defineGranted({
+  subject: subjectOf('kms', 'keys-destroy.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'key.destroy',
+  request: zOneVersion,
+  response: z.strictObject({ version: zKeyVersion }),
+});
+
+/** Restores a destroyed version, unless it has already been erased. */
+export const kmsUndestroyKey = defineGranted({
+  subject: subjectOf('kms', 'keys-undestroy.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'key.undestroy',
+  request: zOneVersion,
+  response: z.strictObject({ version: zKeyVersion }),
+});

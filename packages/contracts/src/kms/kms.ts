@@ -1,0 +1,293 @@
+import { VALUE_TYPES } from '@colonnade/value';
+import { z } from 'zod';
+import { int, zValue } from '../bus/codec.ts';
+import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { zScope } from '../http/tokens.ts';
+import { LIMITS } from '../limits.ts';
+import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
+import { zEnc } from '../pillars/enc.ts';
+import { defineGranted, zGrant } from './grant.ts';
+import { openForMergerWire } from './open-wire.ts';
+
+const zPillarenv = z.string().min(1).max(1024);
+/** Only the length of a stored name is checked, so that records that predate our naming rules stay readable. */
+const zStoredName = z.string().min(1).max(1024);
+
+/** The fields from which the KMS builds the AAD. It checks that they are consistent. */
+export const zSealContext = z.strictObject({
+  tgt_type: zTgtType,
+  tgt_id: z.string().min(1).max(1024),
+  pillarenv: zPillarenv,
+  name: zPillarName,
+});
+export const zOpenContext = zSealContext.extend({ tgt_id: z.string().max(1024), name: zStoredName });
+export type OpenContext = z.infer<typeof zOpenContext>;
+/** Deliberately lenient, so that one invalid item does not fail the whole batch. The KMS checks each item itself. */
+const zItemContext = zOpenContext;
+/** A stored value with the `$enc` marker. The KMS checks its format and reports errors per item. */
+const zStoredEnc = zValue;
+
+export const kmsSeal = defineEndpoint({
+  subject: subjectOf('kms', 'seal.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ items: batchOf(z.strictObject({ context: zItemContext, value: zValue })) }),
+  response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
+});
+
+/** Reveals one secret. Requires a grant from the requesting user. */
+export const kmsOpenForApi = defineGranted({
+  subject: subjectOf('kms', 'open.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'reveal',
+  request: z.strictObject({
+    grant: zGrant,
+    context: zItemContext,
+    enc: zStoredEnc,
+    /** The IDs of the secret fields to return. The response then maps only these to their values. */
+    fields: z.array(z.string().max(32)).min(1).optional(),
+  }),
+  response: z.strictObject({ value: zValue }),
+});
+
+/**
+ * Checks that a user-supplied `$enc` value decrypts under its exact AAD, without returning the plaintext. It needs a
+ * reveal grant, because only users who can read secrets may store encrypted values.
+ */
+export const kmsVerifyForApi = defineGranted({
+  subject: subjectOf('kms', 'verify.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'reveal',
+  request: z.strictObject({ grant: zGrant, context: zItemContext, enc: zStoredEnc }),
+  response: z.strictObject({}),
+});
+
+/**
+ * Decrypts each value under one AAD and encrypts it under another, for a rename or a move. No plaintext leaves the KMS.
+ * The grant covers exactly these locations, in this order. The user must be allowed to read secrets, because a secret's
+ * location determines who can read it.
+ */
+export const kmsReseal = defineGranted({
+  subject: subjectOf('kms', 'reseal.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'reseal',
+  request: z.strictObject({
+    grant: zGrant,
+    items: batchOf(z.strictObject({ from: zItemContext, to: zItemContext, enc: zStoredEnc })),
+  }),
+  response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
+});
+
+/**
+ * Checks that stored `$enc` values still decrypt in their own location, meaning that the key is known and nothing was
+ * altered. It needs no grant, since it moves nothing and shows nothing.
+ */
+export const kmsCheck = defineEndpoint({
+  subject: subjectOf('kms', 'check.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ items: batchOf(z.strictObject({ context: zItemContext, enc: zStoredEnc })) }),
+  response: z.strictObject({ items: z.array(itemResult(z.strictObject({}))) }),
+});
+
+/**
+ * Returns the type of each stored value, so that callers can detect a replacement that changes the type. It reveals no
+ * content, so it needs no grant.
+ */
+export const kmsTypes = defineEndpoint({
+  subject: subjectOf('kms', 'types.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  /** `field` selects one secret field by its ID. */
+  request: z.strictObject({
+    items: batchOf(
+      z.strictObject({ context: zItemContext, enc: zStoredEnc, field: z.string().max(32).optional() }),
+    ),
+  }),
+  response: z.strictObject({ items: z.array(itemResult(z.enum(VALUE_TYPES))) }),
+});
+
+/** The wrapped DEK, which is the only part of `$enc` that changes when the KEK does. */
+const zWrapping = z.strictObject({
+  kid: z.string().min(1).max(128),
+  dek_wrap_nonce_b64: z.string().max(32),
+  dek_wrapped_b64: z.string().max(128),
+});
+
+/**
+ * Rewraps the DEKs of stored values with the active key. Neither the values nor their locations change, so it needs no
+ * grant.
+ */
+export const kmsRewrap = defineEndpoint({
+  subject: subjectOf('kms', 'rewrap.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ items: batchOf(zWrapping.extend({ context: zItemContext })) }),
+  response: z.strictObject({ items: z.array(itemResult(zWrapping)) }),
+});
+
+/** Decrypts the secrets for one minion's merge, authorized by its master's token. */
+export const kmsOpenForMerger = defineEndpoint({
+  subject: subjectOf('kms', 'open.merger'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-merger'],
+  request: z.strictObject({
+    token: z.string().min(1).max(8192),
+    master: zMasterId,
+    minion_id: zMinionId,
+    items: batchOf(z.strictObject({ context: zItemContext, enc: zStoredEnc })),
+  }),
+  response: z.strictObject({ items: z.array(itemResult(zValue)) }),
+  wire: openForMergerWire,
+});
+
+/** Computes the HMAC of a SHA-256 hash with a key that only the KMS has, to fingerprint idempotent requests. */
+export const kmsMac = defineEndpoint({
+  subject: subjectOf('kms', 'mac.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ sha256_hex: z.string().regex(/^[0-9a-f]{64}$/u) }),
+  response: z.strictObject({ mac_hex: z.string().regex(/^[0-9a-f]{64}$/u) }),
+});
+
+/** `task` allows issuing task identities. */
+export const READER_RIGHTS = ['reveal', 'admin', 'task'] as const;
+/** Registers the grant key of a new API token. Requires an admin's grant. */
+export const kmsPutReader = defineGranted({
+  subject: subjectOf('kms', 'readers-put.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'reader.put',
+  request: z.strictObject({
+    grant: zGrant,
+    token_id: z.string().regex(/^[A-Za-z0-9]{8,32}$/u),
+    sub: z.string().min(1).max(128),
+    rights: z.array(z.enum(READER_RIGHTS)).min(1),
+    /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
+    reveal_scopes: z.array(zScope).min(1).max(LIMITS.scopedRoles).optional(),
+    grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
+    /** Milliseconds since the epoch. */
+    expires_at_ms: int({ min: 0 }).nullable(),
+  }),
+  response: z.strictObject({}),
+});
+
+export const kmsDeleteReader = defineGranted({
+  subject: subjectOf('kms', 'readers-delete.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'reader.delete',
+  request: z.strictObject({ grant: zGrant, token_id: z.string().min(1).max(32) }),
+  response: z.strictObject({ deleted: z.boolean() }),
+});
+
+/** Whether crypto-kms has read this token from its own BOOTSTRAP_TOKEN_FILE, and no admin has deleted it since. */
+export const kmsHasBootstrap = defineEndpoint({
+  subject: subjectOf('kms', 'readers-bootstrap.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ token_id: z.string().min(1).max(32) }),
+  response: z.strictObject({ registered: z.boolean() }),
+});
+
+export const IDENTITY_ISSUER = 'colonnade';
+export const BRIDGE_AUDIENCE = 'colonnade:bridge';
+/**
+ * The `typ` header of a master's token, so that no other token from the same issuer can pass for one (RFC 8725, 3.11).
+ */
+export const MASTER_TOKEN_TYP = 'colonnade-master+jwt';
+
+/**
+ * The rules for a master's token, as options of jose's `jwtVerify`. All verifiers share them, so that no token passes
+ * in one place and fails in another. Each verifier checks the owner and the revocation itself.
+ */
+export const masterTokenRules = {
+  algorithms: ['EdDSA'],
+  typ: MASTER_TOKEN_TYP,
+  issuer: IDENTITY_ISSUER,
+  audience: BRIDGE_AUDIENCE,
+  requiredClaims: ['sub', 'iat', 'nbf', 'exp', 'jti'],
+  /** The allowed clock skew between hosts, in seconds. */
+  clockTolerance: 5,
+};
+/** Returns the `sub` claim of a master's token. */
+export function masterSubject(master: string): string {
+  return `master:${master}`;
+}
+
+/** Issues a token for a logical master. It is returned once and never stored. */
+export const kmsIssueMaster = defineGranted({
+  subject: subjectOf('kms', 'identity-issue.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'master.issue',
+  request: z.strictObject({
+    grant: zGrant,
+    master: zMasterId,
+    lifetime_s: int({ min: 60, max: 366 * 86400 }),
+  }),
+  response: z.strictObject({ token: z.string(), jti: z.string(), expires_at_ms: int() }),
+});
+
+export const kmsRevokeIdentity = defineGranted({
+  subject: subjectOf('kms', 'identity-revoke.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'master.revoke',
+  request: z.strictObject({ grant: zGrant, jti: z.string().min(16).max(64) }),
+  response: z.strictObject({}),
+});
+
+export const zPublicJwk = z.union([
+  z.strictObject({
+    kty: z.literal('OKP'),
+    crv: z.literal('Ed25519'),
+    x: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('EdDSA'),
+  }),
+  z.strictObject({
+    kty: z.literal('EC'),
+    crv: z.literal('P-256'),
+    x: z.string(),
+    y: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('ES256'),
+  }),
+  z.strictObject({
+    kty: z.literal('RSA'),
+    n: z.string(),
+    e: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('RS256'),
+  }),
+]);
+export type PublicJwk = z.output<typeof zPublicJwk>;
+
+/**
+ * Returns the public keys for all identities as a JWKS (RFC 7517). They are also served at `GET
+ * /.well-known/jwks.json`.
+ */
+export const kmsJwks = defineEndpoint({
+  subject: subjectOf('kms', 'jwks'),
+  server: 'crypto-kms',
+  callers: ['pillar-api', 'pillar-merger', 'operator'],
+  request: z.strictObject({}),
+  response: z.strictObject({
+    /** The `iss` claim of workload tokens. */
+    issuer: z.string(),
+    keys: z.array(zPublicJwk),
+    /** The keys that are used only for master tokens. All other keys are used only for identities. */
+    master_kids: z.array(z.string()),
+  }),
+});
+export type Jwks = z.output<typeof kmsJwks.response>;

@@ -1,0 +1,20 @@
+import { isMapping, type Value } from '@colonnade/value';
+import { contentOf, markersIn, showPath } from '@colonnade/value/outline';
+import { durationMs } from '../pillars/recipes.ts';
+
+/** Apple's limit for server certificates. Ours are backdated, so one that is valid for exactly this long exceeds it. */
+const APPLE_LIMIT_MS = durationMs('825d');
+
+/** Warns about the certificate recipes that a change gives too long a lifetime. They are still accepted. */
+export function warnOfLongCertificates(name: string, before: Value = null, after: Value = null): string[] {
+  const warningsOf = (outline: Value) =>
+    markersIn(outline).flatMap(({ tag, marker, path }) => {
+      const recipe = contentOf(marker);
+      const valid = tag === '!generate' && isMapping(recipe) ? recipe.valid : undefined;
+      return typeof valid === 'string' && durationMs(valid) >= APPLE_LIMIT_MS
+        ? `the certificate at ${showPath(path, name)} has valid: ${valid}, but macOS and iOS reject server certificates of 825 days or more. Colonnade renews certificates automatically, so use a shorter time`
+        : [];
+    });
+  const known = warningsOf(before);
+  return warningsOf(after).filter((warning) => !known.includes(warning));
+}

@@ -1,0 +1,79 @@
+import { z } from 'zod';
+import { zValue } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { zMasterId, zMinionId, zTgtType } from '../names.ts';
+import { MERGE_STRATEGIES } from './merge-options.ts';
+
+/** hook-runner's record of the last generation that the hooks accepted for each minion. */
+
+/**
+ * Identifies the stored pillars that each secret in a compiled pillar comes from. crypto-kms needs a secret's target to
+ * decrypt it.
+ */
+export const zSecretSources = z.array(
+  z.strictObject({
+    name: z.string(),
+    strategy: z.enum(MERGE_STRATEGIES),
+    layers: z.array(
+      z.strictObject({ tgt_type: zTgtType, tgt_id: z.string(), pillarenv: z.string(), value: zValue }),
+    ),
+  }),
+);
+export type SecretSources = z.infer<typeof zSecretSources>;
+
+const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
+
+/** Returns a minion's accepted pillar, with secrets still encrypted. Errors: not_found (there is none). */
+export const hooksAccepted = defineEndpoint({
+  subject: subjectOf('policies', 'accepted'),
+  server: 'hook-runner',
+  callers: ['pillar-merger'],
+  request: zMinion,
+  response: z.strictObject({
+    generation: z.string().optional(),
+    pillar: zValue,
+    sources: zSecretSources.optional(),
+  }),
+});
+export type Accepted = z.output<typeof hooksAccepted.response>;
+
+export const zMinionGeneration = z.strictObject({
+  /**
+   * The last generation that the hooks accepted. Null if there is none, or if that generation had no policy rule and
+   * was not meant to be served.
+   */
+  id: z.string().nullable(),
+  /** The names of the pillars that have changed since that generation. */
+  waiting: z.array(z.string()),
+  /** Why those changes are waiting, if a recent generation failed for the minion. */
+  reason: z.string().optional(),
+});
+
+/** A directive of a policy rule. It is expected to report a result unless it was discarded. */
+const zExpected = z.strictObject({
+  /** `RULE/DIRECTIVE` */
+  id: z.string(),
+  policy: z.string(),
+  /** A digest of the directive's parameters and its technique's files. */
+  digest: z.string().optional(),
+  /** Why the directive does not run. */
+  discarded: z.string().optional(),
+});
+export type Expected = z.infer<typeof zExpected>;
+
+export const zMinionPolicies = z.strictObject({
+  generation: zMinionGeneration,
+  expected: z.array(zExpected),
+});
+
+/**
+ * Returns a minion's generation, its pending changes and the directives expected to report. Errors: unknown_master,
+ * unknown_minion.
+ */
+export const hooksMinionPolicies = defineEndpoint({
+  subject: subjectOf('hooks', 'minion-policies'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: zMinion,
+  response: zMinionPolicies,
+});

@@ -1,0 +1,83 @@
+import { z } from 'zod';
+import { int } from '../bus/codec.ts';
+import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { LIMITS } from '../limits.ts';
+import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
+
+/**
+ * Reports a minion that a merger has not seen before. pillar-api registers it if the master's policy allows. The call
+ * is idempotent, and it requires the master's token so that a merger cannot invent minions for other masters. With
+ * `register: false`, nothing is written, and the response lists the collections that an unknown minion would join.
+ * Errors: unauthorized, unknown_master, unknown_minion (policy `refuse`).
+ */
+export const estateRegisterMinion = defineEndpoint({
+  subject: subjectOf('estate', 'register-minion'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  request: z.strictObject({
+    token: z.string().min(1).max(8192),
+    master: zMasterId,
+    minion_id: zMinionId,
+    register: z.boolean().optional(),
+  }),
+  response: z.strictObject({ collections: z.array(zCollectionId).optional() }),
+});
+
+/**
+ * Asks pillar-api to create a minion's missing generated values from the recipes in the minion's scopes. Idempotent.
+ * Errors: unauthorized, unknown_master.
+ */
+export const estateGenerate = defineEndpoint({
+  subject: subjectOf('estate', 'generate'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  request: z.strictObject({
+    token: z.string().min(1).max(8192),
+    master: zMasterId,
+    minion_id: zMinionId,
+    /** The names of the missing pillars, each `generated/ID`. */
+    names: z.array(z.string().max(64)).min(1),
+  }),
+  /** The values that cannot be generated, and why. */
+  response: z.strictObject({ refused: z.array(z.strictObject({ name: z.string(), reason: z.string() })) }),
+});
+
+/** The minions that a change affects: all of them, the members of a collection and its descendants, or one minion. */
+export const zTouched = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('all') }),
+  z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
+  z.strictObject({ kind: z.literal('minion'), master: zMasterId, id: zMinionId }),
+]);
+export type Touched = z.infer<typeof zTouched>;
+
+/** A minion as it is described to hooks. */
+export const zTouchedMinion = z.strictObject({
+  master: z.string(),
+  id: z.string(),
+  hostname: z.string(),
+  agent_type: z.string(),
+  roles: z.array(z.string()),
+});
+export type TouchedMinion = z.infer<typeof zTouchedMinion>;
+
+/** Lists the minions that a change affects. A short or empty page is not necessarily the last. */
+export const estateListTouched = defineEndpoint({
+  subject: subjectOf('estate', 'list-touched'),
+  server: 'pillar-api',
+  callers: ['hook-runner'],
+  request: z.strictObject({
+    touched: zTouched,
+    after: z.string().max(1024).optional(),
+    limit: int({ min: 1, max: LIMITS.pageRows }),
+  }),
+  response: z.strictObject({ minions: z.array(zTouchedMinion), next: z.string().optional() }),
+});
+
+/** Returns the size of the estate for a generation's log. Each version of a technique counts separately. */
+export const estateTotals = defineEndpoint({
+  subject: subjectOf('estate', 'totals'),
+  server: 'pillar-api',
+  callers: ['hook-runner'],
+  request: z.strictObject({}),
+  response: z.strictObject({ nodes: int(), rules: int(), directives: int(), techniques: int() }),
+});

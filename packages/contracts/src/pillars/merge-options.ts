@@ -1,0 +1,67 @@
+import { isMapping, type Value } from '@colonnade/value';
+import { ColonnadeError } from '../errors.ts';
+
+/** The pillar that maps other pillars' names to merge strategies. Minions never receive it. */
+export const MERGE_OPTIONS = 'colonnade_merge';
+
+/**
+ * All strategies but `whole` merge mappings. They differ in whether lists are replaced, appended, or appended without
+ * duplicates.
+ */
+export const MERGE_STRATEGIES = ['whole', 'deep', 'deep_append', 'deep_unique'] as const;
+export type MergeStrategy = (typeof MERGE_STRATEGIES)[number];
+
+/**
+ * Validates the MERGE_OPTIONS pillar, and ignores all others.
+ * @throws ColonnadeError `value_invalid`
+ */
+export function checkMergeOptions(pillar: { name: string; value: Value; isSecret?: boolean }): void {
+  if (pillar.name === MERGE_OPTIONS) readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
+}
+
+/** The key whose entry can set a default strategy, as in `{'*': {default: deep}}`. */
+const DEFAULT_KEY = '*';
+
+/**
+ * Combines the values of MERGE_OPTIONS from a minion's scopes, and returns a function that looks up a name. The last
+ * entry for that name wins, or else the last default.
+ * @throws ColonnadeError `value_invalid`
+ */
+export function readMergeOptions(values: readonly Value[]): (name: string) => MergeStrategy | undefined {
+  const named = new Map<string, MergeStrategy>();
+  let fallback: MergeStrategy | undefined;
+  for (const value of values) {
+    if (!isMapping(value)) throw invalidOptions();
+    const own = defaultStrategyIn(value);
+    fallback = own ?? fallback;
+    for (const [name, entry] of Object.entries(value)) {
+      if (isStrategy(entry)) named.set(name, entry);
+      else if (name !== DEFAULT_KEY || own === undefined) throw invalidOptions();
+    }
+  }
+  return (name) => named.get(name) ?? fallback;
+}
+
+/** Returns the default that one value of MERGE_OPTIONS sets, which releases up to 0.4.0 cannot read. */
+export function defaultStrategyIn(value: Value): MergeStrategy | undefined {
+  const entry = isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  if (!isMapping(entry) || Object.keys(entry).length !== 1) return undefined;
+  return isStrategy(entry.default) ? entry.default : undefined;
+}
+
+/** Warns of `{'*': deep}`, which has always been accepted as the entry for a pillar named `*`. */
+export function warnAboutMergeOptions({ name, value }: { name: string; value: Value }): string[] {
+  const entry = name === MERGE_OPTIONS && isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  if (!isStrategy(entry)) return [];
+  return [`'*' in ${MERGE_OPTIONS} is not a wildcard. To set a default, write '*': {default: ${entry}}`];
+}
+
+function invalidOptions(): ColonnadeError {
+  const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
+  const advice = `To set a default, write '*': {default: deep}`;
+  return new ColonnadeError('value_invalid', `value: ${why}. ${advice}`, { field: 'value' });
+}
+
+function isStrategy(value: Value | undefined): value is MergeStrategy {
+  return MERGE_STRATEGIES.some((strategy) => strategy === value);
+}

@@ -1,0 +1,195 @@
+// The input and output types of the write pipeline in pipeline/.
+import type { Changed } from '@colonnade/audit';
+import type {
+  Call,
+  ColonnadeError,
+  Coverage,
+  Effects,
+  MergeWarning,
+  PlanOutcome,
+  ProposalView,
+  WriteOutcome,
+} from '@colonnade/contracts';
+import type {
+  AnswerDraft,
+  Basis,
+  Clearance,
+  Mutation,
+  OutboxDraft,
+  Pass,
+  PillarDraft,
+  PillarRecord,
+  Proposed,
+  ProtectionRecord,
+  RepositoryRecord,
+} from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import type { Person } from '../auth/person.ts';
+
+/** The kind of entry point that a change comes through. pipeline/doors.ts says which checks apply to each. */
+export type Door =
+  | ('pillar' | 'schema' | 'git' | 'import' | 'membership' | 'rule' | 'inventory' | 'minion')
+  | ('task' | 'rotation' | 'settings' | 'automatic');
+
+export type Check = 'references' | 'schemas' | 'certificates';
+
+/** The author of a change, and how they want checks and protections handled. */
+export type Actor = {
+  /** The author to record in the history. */
+  name: string;
+  way: 'write' | 'propose' | 'emergency';
+  force: boolean;
+  /**
+   * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
+   */
+  request?: { principal: Principal; call: Call; isReviewable: boolean };
+  /** Set if the caller asked to be told what the write did. It is called once a single pillar has been written. */
+  onOutcome?: ((outcome: WriteOutcome) => void) | undefined;
+};
+
+/** Returns the actor for a change that is not part of a user's request. */
+export function actorNamed(name: string): Actor {
+  return { name, way: 'write', force: false };
+}
+
+/** Mutations and their events. The pipeline adds pillar and minion events itself. */
+export type Write = { mutations: readonly Mutation[]; events?: readonly OutboxDraft[] };
+
+export type Change = Write & {
+  door: Door;
+  actor: Actor;
+  /** Pillars that the entry point has just read, which saves the pipeline from reading them again. */
+  known?: readonly PillarRecord[];
+  idempotency?: AnswerDraft | undefined;
+  /**
+   * Set for an import or an apply, whose planner has already passed each pillar to `checkPillar` and filled in
+   * `events`. If `stage` is set, `mutations` only has to list those that can affect minions.
+   */
+  bulk?: { stage?: Stage; audited: readonly Changed[]; offer?(): Offered } | undefined;
+  /**
+   * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
+   * proposal.
+   */
+  proposal?: { passes?: readonly Pass[]; ending?: Write };
+  /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
+  showsEffects?: boolean;
+  /** The change's outcome, if the entry point has just previewed it. */
+  previewed?: Outcome | undefined;
+  signal?: AbortSignal;
+};
+
+/** Mutations that stay invisible until they are committed in one transaction. */
+export type Stage = {
+  id: string;
+  add(mutations: readonly Mutation[]): Promise<void>;
+  count(): number;
+  /** Discards the staged rows. If this fails, a later sweep removes them. */
+  drop(): Promise<void>;
+};
+
+/** `before` is undefined for a new pillar, and `after` for a deleted one. */
+export type PillarChange = {
+  before: PillarDraft | undefined;
+  after: PillarDraft | undefined;
+  /** The value comes from the pillar's history. */
+  isRestored?: boolean;
+};
+
+/** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
+export type Fault = {
+  check: Check | 'record' | 'recipes' | 'protection' | 'deletion';
+  isRefused: boolean;
+  detail: string;
+  error: ColonnadeError;
+};
+
+/** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
+export type Outcome = Required<Write> & {
+  /** Empty for imports and applies, which may be too large to hold. */
+  pillars: readonly PillarChange[];
+  /** The resulting rule-based memberships of minions that the change does not write directly. */
+  ruled: Required<Write>;
+  changesRules: boolean;
+  effects: Effects | undefined;
+  /** Describes a row of `effects` by collections. */
+  coverageOf?: ((row: Effects['changes'][number]) => Coverage) | undefined;
+  warnings?: MergeWarning[] | undefined;
+  faults: readonly Fault[];
+  skipped: readonly Check[];
+  /** The state that the checks relied on. The store refuses the commit if it has changed. */
+  basis?: Basis | undefined;
+  /**
+   * The protections that would hold the change. Only effect and proposal previews fill this in; a write relies on the
+   * store's guard.
+   */
+  held: readonly ProtectionRecord[];
+};
+
+/** The changes that an open proposal would write. */
+export type Content = Proposed & {
+  /** Missing in proposals from before 0.4.0. */
+  door?: Door;
+  /**
+   * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
+   */
+  staged?: readonly Changed[];
+  /** Whether the author allowed the change to break references. */
+  isForced: boolean;
+};
+
+/** The part of a write that fits in a proposal. */
+export type Offered = {
+  content: Content;
+  /** The number of changes that did not fit. */
+  more: number;
+  /**
+   * These three fields are set for an apply. `planned` identifies its plan and the repository state it was based on.
+   */
+  repository?: RepositoryRecord;
+  commit?: string;
+  planned?: string;
+  /** Set for an apply that has something to say about secrets. */
+  fileSecrets?: FileSecrets | undefined;
+  /** For an apply: a sentence for each collection that it renames. */
+  renames?: readonly string[] | undefined;
+};
+
+/** The facts about secrets that a plan of files knows, and that its mutations don't show. */
+export type FileSecrets = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
+  /** The people who supplied the secrets that the files take or restore. They count as authors. */
+  suppliers: readonly Person[];
+  /** The IDs of the first generated values that are restored or moved, and so are not new. */
+  reused: readonly string[];
+};
+
+/** A change that has passed its checks, as the gate sees it. */
+export type Attempt<R> = {
+  actor: Actor;
+  offer(): Offered;
+  /** Describes the problems for which the change would be refused if it were not an emergency. It never fails. */
+  findSkipped(): Promise<string[]>;
+  /** Makes one commit attempt, with `also` in the same transaction. */
+  commit(clearance: Clearance, also?: Write): Promise<R>;
+};
+
+/**
+ * Gets a change past the protections in the way that its actor requested.
+ * @throws Waiting if the change became a proposal; ColonnadeError `conflict` if it is held; any error from the commit
+ */
+export type Gate = <R>(attempt: Attempt<R>) => Promise<R>;
+
+/** Thrown by the gate if nothing holds a non-admin's emergency write, which must then pass the ordinary checks. */
+export class NoEmergency extends Error {}
+
+/** Thrown to end a request with status 202 when its write has become a proposal. */
+export class Waiting extends Error {
+  readonly proposal: ProposalView;
+
+  constructor(proposal: ProposalView) {
+    super(`the proposal ${proposal.id} is waiting for approval`);
+    this.proposal = proposal;
+  }
+}
+
+/** The author recorded for generated values that no user requested. */
+export const GENERATOR = 'pillar-api';

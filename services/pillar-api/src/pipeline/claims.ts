@@ -1,0 +1,135 @@
+// Determines which concurrent changes conflict. The store compares their claims inside its transaction.
+import { minionEnv } from '@colonnade/contracts';
+import { type Basis, CLAIM_ALL, type Clock, LINK, type Mutation } from '@colonnade/estate-store';
+import type { Dependencies } from '../effects/dependencies.ts';
+import { GRAINS, targetsOf } from '../effects/graph.ts';
+import { EVERY_NAME, namesOf, reachesMinions } from '../effects/mutated.ts';
+import type { PillarChange } from '../estate/pipeline-types.ts';
+import type { Verdicts } from './doors.ts';
+
+type Checked = {
+  mutations: readonly Mutation[];
+  /** Undefined for a bulk change, whose pillars may be too many to hold. */
+  pillars: readonly PillarChange[] | undefined;
+  verdicts: Verdicts;
+  clock: Clock;
+  /** Undefined if the change did not need a pass over the minions. */
+  dependencies: Dependencies | undefined;
+};
+
+/** The scope of one minion, or undefined for something that minions share. */
+type Owner = string | undefined;
+
+/** Claimed when a minion's scopes change through its memberships, the collection tree or its master's environments. */
+const MEMBERS = 'members';
+/** Claimed when a value covered by a schema changes. */
+const SCHEMA_VALUE = 'schema-value';
+/** Claimed when a referenced grain changes. Only inventories depend on this claim, so it never delays other changes. */
+const GRAIN_VALUE = 'grain-value';
+/**
+ * Claimed when a schema changes, or a reference that a schema depends on. It is the link claim for the empty name,
+ * which no pillar has.
+ */
+const SCHEMA_LINK = LINK;
+/** Claimed when an inventory changes. Only a proposal that changes a rule depends on those of other minions. */
+const FACTS = 'facts';
+/** Claimed when a proposal changes a rule. No pillar has this name either. */
+const RULE_LINK = `${LINK}\n`;
+/** A change to more minions than this is treated as a change to all of them. */
+const MAX_OWNERS = 50;
+
+const ofValue = (name: string) => `value:${name}`;
+const ofLink = (name: string) => LINK + name;
+
+/**
+ * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
+ * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
+ */
+export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: Checked): Basis | undefined {
+  if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
+  const isBulk = pillars === undefined;
+  const written = (pillars ?? [])
+    .flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
+    .filter(reachesMinions);
+  const writers = written.map(({ tgtType, pillarenv }) => (tgtType === 'minion' ? pillarenv : undefined));
+  const movers = isBulk ? [undefined] : mutations.flatMap(moversOf);
+  const setsSchema = mutations.some(({ kind }) => kind === 'schema.put');
+  const { affected = namesOf(written), checked = [], hasSchemas = false } = dependencies ?? {};
+
+  const owners = [...writers, ...movers, ...(setsSchema ? [undefined] : [])];
+  const read = checked.map(ofValue);
+  // Membership changes are allowed to break references, so only schemas depend on them.
+  if (hasSchemas) read.push(MEMBERS);
+  // Values that reach no minion yet pass every schema, until a minion joins their scope.
+  if (dependencies !== undefined && movers.length > 0) read.push(MEMBERS, SCHEMA_VALUE);
+  const dependsOn = [...affected.map(ofLink), ...dependOn(read, owners)];
+  if (movers.length > 0) dependsOn.push(SCHEMA_LINK);
+  if (isBulk || namesOf(written).includes(EVERY_NAME)) return { clock, dependsOn, claims: [CLAIM_ALL] };
+
+  const claims = [
+    ...written.flatMap((pillar, i) => namesOf([pillar]).flatMap((name) => claim(ofValue(name), writers[i]))),
+    ...movers.flatMap((owner) => claim(MEMBERS, owner)),
+    ...(hasSchemas ? writers.flatMap((owner) => claim(SCHEMA_VALUE, owner)) : []),
+  ];
+  if (setsSchema || pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0))
+    claims.push(...[...checked, EVERY_NAME].map(ofLink), ...(hasSchemas ? [SCHEMA_LINK] : []));
+  return { clock, dependsOn, claims };
+}
+
+/**
+ * Returns the basis for an inventory change, whose effect on pillars depends on the previous inventory, references and
+ * memberships.
+ * @param sent the scopes of the minions that sent an inventory
+ * @param changed the scopes of the minions whose pillars change
+ */
+export function basisOfGrains(clock: Clock, sent: readonly string[], changed: readonly string[]): Basis {
+  const dependsOn = [ofLink(GRAINS), ...dependOn([GRAIN_VALUE, MEMBERS], sent)];
+  return { clock, dependsOn, claims: changed.flatMap((owner) => claim(GRAIN_VALUE, owner)) };
+}
+
+/** Returns the basis for a proposal that changes a rule, whose approvals cover the members that it was planned with. */
+export function basisOfRule(clock: Clock): Basis {
+  return { clock, dependsOn: dependOn([FACTS], [undefined]), claims: [RULE_LINK] };
+}
+
+/**
+ * Returns the basis for an inventory, which a protection lets through only if it changes no membership.
+ * @param owner the minion's scope
+ */
+export function basisOfInventory(clock: Clock, owner: string, isChanged: boolean): Basis {
+  const dependsOn = [RULE_LINK, ...dependOn([FACTS], [owner])];
+  return { clock, dependsOn, claims: isChanged ? claim(FACTS, owner) : [] };
+}
+
+/** Returns a basis that is valid only while both of these are. */
+export function joinBases(a: Basis | undefined, b: Basis | undefined): Basis | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  const { clock } = a.clock.tick <= b.clock.tick ? a : b;
+  return { clock, dependsOn: [...a.dependsOn, ...b.dependsOn], claims: [...a.claims, ...b.claims] };
+}
+
+/** Whether committing the first change would make the store reject the second. */
+export function outdates({ claims }: Basis, { dependsOn }: Basis): boolean {
+  return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
+}
+
+function moversOf(mutation: Mutation): Owner[] {
+  if (mutation.kind === 'minion.put') return [minionEnv(mutation.record.id, mutation.record.master)];
+  if (mutation.kind === 'minion.ruled') return [minionEnv(mutation.id, mutation.master)];
+  const isShared = mutation.kind === 'collection.put' || mutation.kind === 'master.put';
+  return isShared && mutation.expect !== 'absent' ? [undefined] : [];
+}
+
+/**
+ * Returns the claim keys for a subject. A single minion gets two keys, so that it conflicts with changes to itself or
+ * to all minions, but not with changes to another minion.
+ */
+function claim(subject: string, owner: Owner): string[] {
+  return owner === undefined ? [subject] : [`${subject}\n`, `${subject}\n${owner}`];
+}
+
+function dependOn(subjects: readonly string[], owners: readonly Owner[]): string[] {
+  const distinct = new Set(owners);
+  const suffixes = distinct.has(undefined) || distinct.size > MAX_OWNERS ? [''] : [...distinct];
+  return subjects.flatMap((subject) => [subject, ...suffixes.map((suffix) => `${subject}\n${suffix}`)]);
+}

@@ -1,0 +1,59 @@
+import type { OutboxDraft } from '@colonnade/estate-store';
+import { minionEvent, minionMovedEvent, pillarEvent, pillarMovedEvent } from '../estate/estate-events.ts';
+import type { Change, Outcome, PillarChange } from '../estate/pipeline-types.ts';
+import type { MinionChange } from './memberships.ts';
+
+/**
+ * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
+ * them.
+ */
+export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft[] {
+  return startsWithPillar(outcome) ? [...outcome.events, ...events] : [...events, ...outcome.events];
+}
+
+/**
+ * Appends the events for rule-based memberships. An apply is the exception: it emits them before its collection
+ * deletions and pillar changes. Subscribers may rely on both orderings.
+ */
+export function withRuledEvents({ door, proposal }: Change, { events, ruled }: Outcome): OutboxDraft[] {
+  const isApply = door === 'git' && proposal === undefined;
+  const at = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
+  const cut = isApply && at >= 0 ? at : events.length;
+  return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
+}
+
+export function deriveEvents(
+  write: Pick<Outcome, 'mutations'>,
+  pillars: readonly PillarChange[],
+  minions: readonly MinionChange[],
+): OutboxDraft[] {
+  const events = [minionEvents(minions), pillars.flatMap(pillarEvents)];
+  return (startsWithPillar(write) ? events.reverse() : events).flat();
+}
+
+function startsWithPillar({ mutations: [first] }: Pick<Outcome, 'mutations'>): boolean {
+  return first?.kind.startsWith('pillar.') === true;
+}
+
+function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {
+  if (after === undefined) return before === undefined ? [] : [pillarEvent('pillar.deleted', before)];
+  if (before === undefined) return [pillarEvent('pillar.created', after)];
+  if (isRestored || (before.name === after.name && before.pillarenv === after.pillarenv))
+    return [pillarEvent('pillar.updated', after)];
+  return [pillarMovedEvent(before.name === after.name ? 'pillar.moved' : 'pillar.renamed', after, before)];
+}
+
+/**
+ * Builds the events for changed minions. Salt and hooks identify a minion by its ID, so a rename becomes a deletion
+ * followed by a registration.
+ */
+function minionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
+  const gone = minions.find(({ after }) => after === undefined);
+  const moved = minions.find(({ after }) => after !== undefined && after.id === gone?.before?.id)?.after;
+  if (moved && gone?.before) return [minionMovedEvent(moved, gone.before.master)];
+  const deleted = gone?.before ? [minionEvent('minion.deleted', gone.before, gone.facts)] : [];
+  const written = minions.flatMap(({ before, after, facts }) =>
+    after ? minionEvent(before ? 'minion.updated' : 'minion.registered', after, facts) : [],
+  );
+  return [...deleted, ...written];
+}

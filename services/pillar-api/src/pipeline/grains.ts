@@ -1,0 +1,79 @@
+import { decodeTree, minionEnv, zInventoryFacts } from '@colonnade/contracts';
+import type { EstateStore, MinionRecord, Mutation, OutboxDraft } from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  createCollectionTree,
+  grainPathsIn,
+  grainsOf,
+  pickGrains,
+  resolveScopes,
+} from '@colonnade/merge';
+import { valuesEqual } from '@colonnade/value';
+import { GRAINS } from '../effects/graph.ts';
+import { inPieces } from '../effects/pieces.ts';
+import { hasOutlines } from '../effects/reference-cache.ts';
+import { minionEvent } from '../estate/estate-events.ts';
+import type { Outcome } from '../estate/pipeline-types.ts';
+import { keyOf } from '../minions/reach.ts';
+import type { EffectParts } from './checks/effects.ts';
+import { basisOfGrains } from './claims.ts';
+
+type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections'>;
+
+/**
+ * Finds inventories that change a grain referenced by one of their minion's pillars. Protections apply to these
+ * inventories, and their minions get a `minion.updated` event so that hooks and subscribers refresh them.
+ */
+export async function completeGrains(
+  parts: EffectParts & { store: Store },
+  mutations: readonly Mutation[],
+): Promise<Pick<Outcome, 'mutations' | 'events' | 'basis'>> {
+  const { store, references } = parts;
+  const sent = new Map(
+    mutations.flatMap((one) => (one.kind === 'inventory.put' ? [[keyOf(one.record), one.record]] : [])),
+  );
+  if (sent.size === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
+    return { mutations, events: [] };
+  const clock = await parts.clock.read();
+  const readPaths = createPathReader(store);
+  const changed = new Map<string, MinionRecord>();
+  const events: OutboxDraft[] = [];
+  for await (const keys of inPieces(sent.keys())) {
+    const stored = await store.pickInventories(keys);
+    for (const [key, minion] of await store.pickMinions(keys)) {
+      const [before, after] = [grainsOf(stored.get(key)), grainsOf(sent.get(key))];
+      if (minion === undefined || valuesEqual(before, after)) continue;
+      const paths = await readPaths(minion);
+      if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
+      changed.set(key, minion);
+      events.push(minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, sent.get(key)?.facts)));
+    }
+  }
+  const mark = (one: Mutation): Mutation =>
+    one.kind === 'inventory.put' && changed.has(keyOf(one.record)) ? { ...one, isHarmless: false } : one;
+  const scopesOf = (some: Iterable<{ master: string; id: string }>) =>
+    Array.from(some, ({ master, id }) => minionEnv(id, master));
+  const basis = basisOfGrains(clock, scopesOf(sent.values()), scopesOf(changed.values()));
+  return { mutations: mutations.map(mark), events, basis };
+}
+
+/**
+ * Returns a function that lists the grains referenced in a minion's scopes. Overridden references count too, because
+ * the minion receives them when it asks for a single scope.
+ */
+function createPathReader(store: Store) {
+  const byScope = new Map<string, (readonly string[])[]>();
+  let tree: ReturnType<typeof createCollectionTree> | undefined;
+  return async (minion: MinionRecord) => {
+    tree ??= createCollectionTree(await store.listCollections());
+    const collections = minion.collections.filter((id) => tree?.get(id));
+    const envs = (await store.getMaster(minion.master))?.envs ?? [];
+    const scopes = [...resolveScopes(AUTO_ENV, { ...minion, collections }, tree).scopes, ...envs];
+    for (const scope of new Set(scopes).difference(byScope))
+      byScope.set(
+        scope,
+        (await store.pickPillars({ pillarenv: [scope], isSecret: true })).flatMap(grainPathsIn),
+      );
+    return scopes.flatMap((scope) => byScope.get(scope) ?? []);
+  };
+}

@@ -1,0 +1,410 @@
+import assert from 'node:assert/strict';
+import { after, mock, test } from 'node:test';
+import {
+  ColonnadeError,
+  collectionTarget,
+  joinOutline,
+  minionTarget,
+  rootTarget,
+} from '@colonnade/contracts';
+import { type EstateStore, HeldError, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { rightsOf } from '../auth/authenticate.ts';
+import { createReferenceCache } from '../effects/reference-cache.ts';
+import { actorNamed, type Change, type Door, type Outcome } from '../estate/pipeline-types.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
+import { draftSchema } from '../estate/schema-form.ts';
+import { createSchemas } from '../schemas/schemas.ts';
+import { createEstate } from './submit.ts';
+
+const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
+const owned = new AsyncDisposableStack();
+owned.use(schemas);
+after(() => owned.disposeAsync());
+// Each store starts a thread, so the tests share one and empty it between tests.
+const real = owned.use(
+  await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
+);
+
+const through = (door: Door, ...mutations: Mutation[]): Change => ({
+  door,
+  actor: actorNamed('ann'),
+  mutations,
+});
+
+const lifecycle = { async beforeDeletion() {} };
+
+/** The pillars and schemas that a test may have stored. */
+const pids = new Set<string>();
+const schemaIds = new Set<string>();
+
+/** The scope is `base`, the collection `web`, or a minion. A value with a marker becomes an outline. */
+function create(scope: string, name: string, plain: unknown): Change {
+  const target = { base: rootTarget, web: collectionTarget('web', 'ann') }[scope] ?? minionTarget(scope, 'm');
+  const isSecret = JSON.stringify(plain).includes('"!');
+  const value = isSecret
+    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
+    : fromPlain(plain);
+  const record = { pid: `${scope}/${name}`, ...target, name, value, isSecret };
+  pids.add(record.pid);
+  return through('pillar', { kind: 'pillar.create', record });
+}
+
+const remove = (pid: string) => through('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
+
+function putMinion(door: Door, id: string, collections: string[], expect?: 'absent'): Change {
+  return through(door, {
+    kind: 'minion.put',
+    expect,
+    record: { master: 'm', id, collections, registeredBy: 'ann' },
+  });
+}
+
+function requireInteger(name: string, collectionId?: string): Change {
+  const record = draftSchema({ collectionId, name }, { schema: fromPlain({ type: 'integer' }) });
+  schemaIds.add(record.id);
+  return through('schema', { kind: 'schema.put', expect: 'absent', record });
+}
+
+/**
+ * Opens an estate with the empty collection `web` and the minions `a` and `b`. `calls` records the store methods that
+ * are called.
+ */
+async function openEstate(...changes: Change[]) {
+  const calls: string[] = [];
+  const store = new Proxy({} as EstateStore, {
+    get: (_, name: keyof EstateStore) => {
+      calls.push(String(name));
+      return real[name];
+    },
+  });
+  const unused = {
+    kms: { listAuthorities: async () => [] },
+    lifecycle,
+    checkSyntax: async () => {},
+    onWritten() {},
+    onUnsettled() {},
+  };
+  const estate = createEstate({
+    ...(unused as unknown as Parameters<typeof createEstate>[0]),
+    store,
+    schemas,
+    references: createReferenceCache(store),
+    maxMutations: 1000,
+    createGate: () => (attempt) => attempt.commit({}),
+  });
+  const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
+  await estate.write({ by: 'ann', mutations: [{ kind: 'reviews.switch', isOn: true }] });
+  const fleet = through(
+    'automatic',
+    { kind: 'master.put', expect: 'absent', record: master },
+    {
+      kind: 'collection.put',
+      expect: 'absent',
+      record: { id: 'web', name: 'web', parentId: undefined, owner: 'ann' },
+    },
+  );
+  const minions = ['a', 'b'].map((id) => putMinion('automatic', id, [], 'absent'));
+  for (const change of [fleet, ...minions, ...changes]) await estate.submit(change);
+  return { ...estate, calls, [Symbol.asyncDispose]: emptyStore };
+}
+
+async function emptyStore(): Promise<void> {
+  const write = (one: Mutation) => real.write({ by: 'ann', atMs: Date.now(), events: [], mutations: [one] });
+  for (const pid of pids)
+    if (await real.getVersion(pid)) await write({ kind: 'pillar.purge', pid, expectTick: undefined });
+  const page = { after: undefined, limit: 100 };
+  for (const id of schemaIds)
+    if (await real.getSchema(id)) await write({ kind: 'schema.delete', id, expect: undefined });
+  for (const { master, id } of (await real.listMinions({}, page)).rows)
+    await write({ kind: 'minion.delete', master, id, expect: undefined });
+  await write({ kind: 'collection.delete', id: 'web', expect: undefined });
+  await write({ kind: 'master.delete', id: 'm', expect: undefined });
+}
+
+const refTo = (path: string) => ({ host: { '!ref': path } });
+const DB = create('base', 'db', { host: 'db-1' });
+
+const RIVALS: Record<string, { given: Change[]; rivals: [Change, Change]; reason: string }> = {
+  'a new reference, and the deletion of its target': {
+    given: [DB],
+    rivals: [create('base', 'app', refTo('db:host')), remove('base/db')],
+    reason: 'breaks_references',
+  },
+  'a new reference, and an override of its target for one minion': {
+    given: [DB],
+    rivals: [create('base', 'app', refTo('db:host')), create('a', 'db', 'none')],
+    reason: 'breaks_references',
+  },
+  'a new reference, and the deletion of the default strategy that its target needs': {
+    given: [
+      DB,
+      create('a', 'db', { port: 1 }),
+      create('base', 'colonnade_merge', { '*': { default: 'deep' } }),
+    ],
+    rivals: [create('a', 'app', refTo('db:host')), remove('base/colonnade_merge')],
+    reason: 'breaks_references',
+  },
+  'two references that form a cycle': {
+    given: [create('base', 'x', { host: 1 }), create('base', 'y', { host: 2 })],
+    rivals: [create('a', 'x', refTo('y:host')), create('a', 'y', refTo('x:host'))],
+    reason: 'breaks_references',
+  },
+  'a new schema, and a value that violates it': {
+    given: [],
+    rivals: [requireInteger('port'), create('a', 'port', 'http')],
+    reason: 'breaks_schema',
+  },
+  'a new schema, and a value that reaches it through a reference': {
+    given: [create('base', 'http', 80), create('base', 'port', { '!ref': 'http' })],
+    rivals: [requireInteger('port'), create('a', 'http', 'none')],
+    reason: 'breaks_schema',
+  },
+  'a new schema of a collection, and a new member that violates it': {
+    given: [create('a', 'port', 'http')],
+    rivals: [requireInteger('port', 'web'), putMinion('membership', 'a', ['web'])],
+    reason: 'breaks_schema',
+  },
+  'a bad value in an empty collection, and its first member': {
+    given: [requireInteger('port')],
+    rivals: [create('web', 'port', 'http'), putMinion('membership', 'a', ['web'])],
+    reason: 'breaks_schema',
+  },
+};
+
+for (const [title, { given, rivals, reason }] of Object.entries(RIVALS)) {
+  test(`${title}: both pass their check, and the second to commit is refused`, async () => {
+    for (const [first, second] of [rivals, [rivals[1], rivals[0]]] as const) {
+      await using estate = await openEstate(...given);
+      const [ofFirst, ofSecond] = [await estate.preview(first), await estate.preview(second)];
+      assert.deepEqual([ofFirst.faults, ofSecond.faults], [[], []]);
+      await estate.submit({ ...first, previewed: ofFirst });
+      await assert.rejects(estate.submit({ ...second, previewed: ofSecond }), { reason });
+    }
+  });
+}
+
+test('an import that races with a new schema is rechecked without being staged again', async () => {
+  await using estate = await openEstate();
+  const race = async (name: string, value: unknown) => {
+    const { mutations } = create('a', name, value);
+    const stage = estate.openStage();
+    await stage.add(mutations);
+    const change = { ...through('import', ...mutations), bulk: { stage, audited: [] } };
+    const outcome = await estate.preview(change);
+    await estate.submit(requireInteger(name));
+    await estate.submit({ ...change, previewed: outcome });
+    return await estate.store.getPillar(`a/${name}`);
+  };
+  assert.equal((await race('port', 80))?.value, 80n);
+  await assert.rejects(race('workers', 'many'), { reason: 'breaks_schema' });
+});
+
+test('an import that changes a rule recomputes its members if one of them has changed', async () => {
+  await using estate = await openEstate();
+  const record = { id: 'web', name: 'web', parentId: undefined, owner: 'ann' };
+  const rule = JSON.stringify({ field: 'minion_id', op: 'glob', pattern: '*' });
+  const put = {
+    kind: 'collection.put',
+    expect: (await estate.store.getCollection('web'))?.tick,
+    record,
+    rule,
+  } as const;
+  const stage = estate.openStage();
+  await stage.add([put]);
+  const change = { ...through('import', put), bulk: { stage, audited: [] } };
+  const previewed = await estate.preview(change);
+  await estate.submit(putMinion('membership', 'a', []));
+  await estate.submit(through('minion', { kind: 'minion.delete', master: 'm', id: 'b', expect: undefined }));
+  const { clock } = await estate.submit({ ...change, previewed });
+  const member = await estate.store.getMinion('m', 'a');
+  assert.deepEqual([member?.byRule, member?.tick], [['web'], clock.tick]);
+});
+
+test('an apply announces rule-based members before deleted collections and pillars', async (t) => {
+  await using estate = await openEstate();
+  const applyImport = t.mock.method(real, 'applyImport');
+  const rule = JSON.stringify({ field: 'minion_id', op: 'eq', value: 'a' });
+  const change = through('git', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
+  const types = ['collection.updated', 'collection.deleted', 'estate.imported'] as const;
+  const events = types.map((type) => ({ type, subject: '/', data: null }));
+  await estate.submit({ ...change, events, bulk: { audited: [] } });
+  assert.deepEqual(
+    applyImport.mock.calls[0]?.arguments[1].events.map(({ type }) => type),
+    ['collection.updated', 'minion.updated', 'collection.deleted', 'estate.imported'],
+  );
+});
+
+test('a change is rebuilt if its record has changed, but not if building it fails', async () => {
+  await using estate = await openEstate(create('base', 'count', 0));
+  const increment = async () => {
+    const { pid, tick, value } = (await estate.store.getPillar('base/count')) ?? assert.fail();
+    return through('pillar', {
+      kind: 'pillar.update',
+      pid,
+      expectTick: tick,
+      value: (value as bigint) + 1n,
+      isSecret: false,
+    });
+  };
+  await Promise.all([increment, increment, increment].map((build) => estate.submit(build)));
+  assert.equal((await estate.store.getPillar('base/count'))?.value, 3n);
+  const refuse = mock.fn(() => Promise.reject(new ColonnadeError('precondition_failed', 'read it again')));
+  await assert.rejects(estate.submit(refuse), { code: 'precondition_failed' });
+  assert.equal(refuse.mock.callCount(), 1);
+});
+
+test('the deletion hooks run once, even if they write a pillar and the change starts over', async (t) => {
+  await using estate = await openEstate();
+  const hooks = t.mock.method(lifecycle, 'beforeDeletion', async () => {
+    await estate.submit(create('base', `drained-${hooks.mock.callCount()}`, true));
+  });
+  const principal = { sub: 'ann', ...rightsOf({ roles: ['editor'], scopedRoles: [] }, real) };
+  const request = { principal } as NonNullable<Change['actor']['request']>;
+  await estate.submit(async () => {
+    const since = (await readChanges(real)).clock.tick;
+    const ending = { mutations: [{ kind: 'scope.requireUnchanged', pillarenv: 'base', since }] } as const;
+    return {
+      ...through('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+      actor: { ...actorNamed('ann'), request },
+      events: [{ type: 'minion.deleted', subject: '/masters/m/minions/a', data: null }],
+      proposal: { ending },
+    };
+  });
+  assert.equal(hooks.mock.callCount(), 1);
+  assert.equal(await estate.store.getMinion('m', 'a'), undefined);
+});
+
+test('a minion that already has too many recipes can be renamed', async () => {
+  const marker = (i: number) => ({
+    '!generate': { type: 'password', per: 'minion', state: { id: String(i).padStart(12, '0') } },
+  });
+  const keys = create(
+    'web',
+    'keys',
+    Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`k${i}`, marker(i)])),
+  );
+  await using estate = await openEstate({ ...keys, door: 'automatic' }, putMinion('automatic', 'a', ['web']));
+  await assert.rejects(estate.submit(putMinion('membership', 'b', ['web'])), /1,?001 recipes/u);
+  const { mutations } = putMinion('minion', 'c', ['web'], 'absent');
+  await estate.submit(
+    through('minion', ...mutations, { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+  );
+});
+
+test('registrations and writes to other names or minions never force a recheck', async () => {
+  await using estate = await openEstate(requireInteger('port'));
+  const [shared, own] = [create('base', 'port', 80), create('a', 'port', 81)];
+  const cases = [
+    [shared, putMinion('automatic', 'c', ['web'], 'absent'), create('base', 'motd', 'Hello')],
+    [own, create('b', 'port', 82), putMinion('membership', 'b', ['web'])],
+  ] as const;
+  for (const [change, ...others] of cases) {
+    const outcome = await estate.preview(change);
+    for (const other of others) await estate.submit(other);
+    estate.calls.length = 0;
+    await estate.submit({ ...change, previewed: outcome });
+    assert.deepEqual(estate.calls, ['write']);
+  }
+});
+
+test('a plain write does not read the clock', async () => {
+  await using estate = await openEstate(DB);
+  estate.calls.length = 0;
+  await estate.submit(create('base', 'motd', 'Hello'));
+  assert.ok(!estate.calls.includes('snapshot') && !estate.calls.includes('openView'), estate.calls.join());
+});
+
+test('many valid but conflicting changes take turns, and all succeed', async () => {
+  await using estate = await openEstate(DB);
+  const changes = Array.from({ length: 30 }, (_, i) =>
+    through('pillar', {
+      kind: 'pillar.update',
+      pid: 'base/db',
+      expectTick: undefined,
+      value: fromPlain({ host: i }),
+      isSecret: false,
+    }),
+  );
+  await estate.submit(create('base', 'app', refTo('db:host')));
+  await Promise.all(changes.map((change) => estate.submit(change)));
+});
+
+function tell(id: string, grains: object, expect?: 'absent'): Change {
+  const record = { master: 'm', id, facts: fromPlain({ properties: { grains } }) };
+  return through('inventory', { kind: 'inventory.put', expect, record });
+}
+
+const SITE = [tell('a', { site: 'fra' }, 'absent'), create('base', 'lb', refTo('colonnade:grains:site'))];
+const refreshes = ({ mutations, events }: Outcome) => ({
+  isHarmless: mutations.every((one) => one.kind === 'inventory.put' && one.isHarmless),
+  events: events.map(({ type }) => type),
+});
+const [CHANGED, UNCHANGED] = [
+  { isHarmless: false, events: ['minion.updated'] },
+  { isHarmless: true, events: [] },
+];
+
+test('a grain counts as changed if any scope that the minion can ask for refers to it', async () => {
+  await using estate = await openEstate(
+    tell('b', { site: 'fra' }, 'absent'),
+    ...SITE,
+    create('web', 'lb', 'fixed'),
+    create('b', 'rack', refTo('colonnade:grains:site')),
+    putMinion('automatic', 'a', ['web']),
+  );
+  // The collection overrides the reference, but not for `pillarenv=base`.
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), CHANGED);
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'fra', cpus: 4 }))), UNCHANGED);
+  await estate.submit(remove('base/lb'));
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), UNCHANGED);
+  assert.deepEqual(refreshes(await estate.preview(tell('b', {}))), CHANGED);
+});
+
+test('an inventory with an unchanged grain is rechecked if another inventory has just changed that grain', async () => {
+  await using estate = await openEstate(tell('b', { site: 'fra' }, 'absent'), ...SITE);
+  const repeated = tell('a', { site: 'fra' });
+  const checked = await estate.preview(repeated);
+  assert.deepEqual(refreshes(checked), UNCHANGED);
+  await estate.submit(tell('a', { site: 'ams' }));
+  await assert.rejects(estate.submit({ ...repeated, proposal: {}, previewed: checked }), { reason: 'raced' });
+});
+
+test('an inventory cannot overlap with an approved rule and steer it to a protected minion', async () => {
+  await using estate = await openEstate();
+  const record = { id: 'all', approvers: ['lead'], approvals: 1 };
+  const protection = { ...record, trusted: [], onCall: [], tokens: [] };
+  const { clock } = await estate.submit(
+    through('automatic', { kind: 'protection.put', expect: 'absent', record: protection }),
+  );
+  const report = (name: string, expect?: 'absent') => {
+    const facts = fromPlain({ os: { name } });
+    return through('inventory', {
+      kind: 'inventory.put',
+      expect,
+      record: { master: 'm', id: 'a', facts },
+    });
+  };
+  const rule = JSON.stringify({ field: 'os.name', op: 'eq', value: 'Canary' });
+  const approved = {
+    ...through('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule }),
+    proposal: { passes: [{ id: 'all', tick: clock.tick }] },
+  };
+  const check = async (change: Change) => ({ ...change, previewed: await estate.preview(change) });
+  try {
+    const overtaken = await check(approved);
+    await estate.submit(report('Canary', 'absent'));
+    await assert.rejects(estate.submit(overtaken), { reason: 'raced' });
+
+    await estate.submit(report('Debian'));
+    const [applied, late] = [await check(approved), await check(report('Canary'))];
+    // An unchanged inventory delays nothing.
+    await estate.submit(report('Debian'));
+    await estate.submit(applied);
+    await assert.rejects(estate.submit(late), HeldError);
+    assert.deepEqual((await estate.store.getMinion('m', 'a'))?.collections, []);
+  } finally {
+    await estate.submit(through('automatic', { kind: 'protection.delete', id: 'all', expect: clock.tick }));
+  }
+});

@@ -1,0 +1,27 @@
+import { randomUUID } from 'node:crypto';
+import { LIMITS } from '@colonnade/contracts';
+import type { EstateStore, ImportChange, Mutation } from '@colonnade/estate-store';
+import type { Stage } from '../estate/pipeline-types.ts';
+
+export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>): Stage {
+  const id = randomUUID();
+  let count = 0;
+  return {
+    id,
+    async add(mutations) {
+      const some = mutations.filter((one) => !deletesCollection(one)) as ImportChange[];
+      for (let at = 0; at < some.length; at += LIMITS.importStageRows)
+        await store.stageImport(id, some.slice(at, at + LIMITS.importStageRows));
+      count += some.length;
+    },
+    count: () => count,
+    drop: () => store.dropImport(id).catch(() => undefined),
+  };
+}
+
+/**
+ * The commit applies these mutations last, because a collection's rule-based members must leave before it is deleted.
+ */
+export function deletesCollection({ kind }: Mutation): boolean {
+  return kind === 'collection.delete';
+}
