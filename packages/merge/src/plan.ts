@@ -38,7 +38,7 @@ export type Plan =
       envs: readonly string[];
       scopes: readonly string[];
       merged: Merged;
-      /** What Salt can target. It doesn't depend on the environments in the request. */
+      /** The collections that Salt can target, whichever environments the request names. */
       collections: string[];
     }
   | { kind: 'unknown_minion'; onUnknownMinion: MasterRecord['onUnknownMinion'] };

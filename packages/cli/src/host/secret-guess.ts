@@ -16,8 +16,8 @@ const SMALL_NUMBER = /^-?\d{1,3}$/u;
 const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
 /**
- * The place of a secret in Vault or another store. Without a scheme, only the usual mounts count. A very long word may
- * be the secret itself.
+ * The place of a secret in Vault or another store. Without a scheme, it must be one of the usual mounts and at least
+ * two more segments. A very long word may be the secret itself.
  */
 const POINTER =
   /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;

@@ -110,3 +110,6 @@ export function pageOf<S extends z.ZodType>(item: S) {
 
 /** An empty request or response: either no body or `{}`. */
 export const zNothing = z.strictObject({}).optional();
+
+/** Warnings about something that is allowed but is probably a mistake. Absent if there are none. */
+export const zWarnings = z.array(z.string()).optional();

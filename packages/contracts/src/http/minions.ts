@@ -3,9 +3,8 @@ import { int } from '../bus/codec.ts';
 import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
-import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
+import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
-import { zWarnings } from './subscriptions.ts';
 
 /** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
 export const zMinionPut = z.strictObject({

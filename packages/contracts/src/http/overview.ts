@@ -5,7 +5,7 @@ import { int } from '../bus/codec.ts';
 import { zMember } from '../health/vitals.ts';
 import { zIssuerState } from '../identity/issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
 import { operation } from './operation.ts';
@@ -33,8 +33,7 @@ const zHealthReport = z.strictObject({
   at: zTime,
   /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
-  /** What deserves a look, although it may be intended. Absent if there is nothing. */
-  warnings: z.array(z.string()).optional(),
+  warnings: zWarnings,
   /**
    * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
    * and up to 0.4.0.

@@ -4,10 +4,10 @@ import { UNSET_ATTRIBUTE, zServiceEventType } from '../events/service-events.ts'
 import { zPlatformTrust } from '../identity/host-keys.ts';
 import { zServiceName } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
-import { pageOf, secretField, zPageQuery, zTimeInput } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTimeInput, zWarnings } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';
-import { zSubscription, zWarnings } from './subscriptions.ts';
+import { zSubscription } from './subscriptions.ts';
 
 /** An event type that a service may publish. Without a schema, any data is accepted. */
 const zServiceType = z.strictObject({

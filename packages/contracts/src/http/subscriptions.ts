@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zEventPattern } from '../events/patterns.ts';
 import { LIMITS } from '../limits.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { operation } from './operation.ts';
 import { zScope } from './tokens.ts';
 
@@ -13,9 +13,6 @@ export const zSubscription = z.strictObject({
   webhook: z.string().max(2048).optional(),
 });
 export type Subscription = z.infer<typeof zSubscription>;
-
-/** Warnings about input that was accepted but is probably a mistake. Absent if there are none. */
-export const zWarnings = z.array(z.string()).optional();
 
 const zSubscriptionState = zSubscription.extend({
   waiting: int(),

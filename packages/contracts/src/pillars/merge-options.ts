@@ -20,7 +20,7 @@ export function checkMergeOptions(pillar: { name: string; value: Value; isSecret
 }
 
 /** The key whose entry can set a default strategy, as in `{'*': {default: deep}}`. */
-const DEFAULT_KEY = '*';
+export const DEFAULT_MERGE_KEY = '*';
 
 /**
  * Combines the values of MERGE_OPTIONS from a minion's scopes, and returns a function that looks up a name. The last
@@ -36,7 +36,7 @@ export function readMergeOptions(values: readonly Value[]): (name: string) => Me
     fallback = own ?? fallback;
     for (const [name, entry] of Object.entries(value)) {
       if (isStrategy(entry)) named.set(name, entry);
-      else if (name !== DEFAULT_KEY || own === undefined) throw invalidOptions();
+      else if (name !== DEFAULT_MERGE_KEY || own === undefined) throw invalidOptions();
     }
   }
   return (name) => named.get(name) ?? fallback;
@@ -44,14 +44,14 @@ export function readMergeOptions(values: readonly Value[]): (name: string) => Me
 
 /** Returns the default that one value of MERGE_OPTIONS sets, which releases up to 0.4.0 cannot read. */
 export function defaultStrategyIn(value: Value): MergeStrategy | undefined {
-  const entry = isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  const entry = isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
   if (!isMapping(entry) || Object.keys(entry).length !== 1) return undefined;
   return isStrategy(entry.default) ? entry.default : undefined;
 }
 
 /** Warns of `{'*': deep}`, which has always been accepted as the entry for a pillar named `*`. */
 export function warnAboutMergeOptions({ name, value }: { name: string; value: Value }): string[] {
-  const entry = name === MERGE_OPTIONS && isMapping(value) ? value[DEFAULT_KEY] : undefined;
+  const entry = name === MERGE_OPTIONS && isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
   if (!isStrategy(entry)) return [];
   return [`'*' in ${MERGE_OPTIONS} is not a wildcard. To set a default, write '*': {default: ${entry}}`];
 }

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { LIMITS, MERGE_OPTIONS, minionEnv, readMergeOptions } from '@colonnade/contracts';
+import { DEFAULT_MERGE_KEY, LIMITS, MERGE_OPTIONS, minionEnv, readMergeOptions } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
@@ -56,7 +56,11 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
   const rivals = await readByScope(store, pillar.name, () => true);
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
-    objectOf(isMapping(value) ? entriesOf(value).filter(([key]) => key === pillar.name || key === '*') : []),
+    objectOf(
+      isMapping(value)
+        ? entriesOf(value).filter(([key]) => key === pillar.name || key === DEFAULT_MERGE_KEY)
+        : [],
+    ),
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
