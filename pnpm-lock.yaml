@@ -392,6 +392,9 @@ importers:
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../service-kit
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
       '@nats-io/jetstream':
         specifier: 'catalog:'
         version: 3.4.0

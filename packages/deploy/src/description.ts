@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
-import { parse } from 'yaml';
+import { findYamlSlip } from '@colonnade/value';
+import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
 import { findUrlError } from './mongodb-url.ts';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
@@ -172,8 +173,10 @@ export type Description = z.infer<typeof zDescription>;
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
 export function readDescription(file: string): Description {
-  const result = zDescription.safeParse(readYaml(file) ?? {}, { error: explainIssue });
+  const text = readText(file);
+  const result = zDescription.safeParse(parseYaml(file, text) ?? {}, { error: explainIssue });
   if (result.success) return result.data;
+  refuseSlip(file, text);
   const faults = result.error.issues.map(({ path, message }) =>
     path.length > 0 ? `${path.join('.')}: ${message}` : message,
   );
@@ -206,15 +209,32 @@ function describeUnknownKey(key: string, known: readonly string[]): string {
   return `unknown key "${key}" (${meant === undefined ? `known: ${known.join(', ')}` : `did you mean "${meant}"?`})`;
 }
 
-function readYaml(file: string): unknown {
+function readText(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw unreadable(file, messageOf(thrown));
+    throw new ColonnadeError('misconfigured', `${file} does not exist. Here is an example: ${EXAMPLE}`);
+  }
+}
+
+function parseYaml(file: string, text: string): unknown {
   try {
     // Parse every scalar as a string, so that a value such as 1.10 is kept as written.
-    return parse(readFileSync(file, 'utf8'), { schema: 'failsafe' });
+    return parse(text, { schema: 'failsafe' });
   } catch (thrown) {
-    const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
-    const why = isMissing
-      ? `does not exist. Here is an example: ${EXAMPLE}`
-      : `cannot be read: ${messageOf(thrown).split('\n')[0]}`;
-    throw new ColonnadeError('misconfigured', `${file} ${why}`);
+    refuseSlip(file, text, (thrown as Partial<YAMLError>).pos?.[0]);
+    throw unreadable(file, messageOf(thrown));
   }
+}
+
+/** Throws if the file has a mistake that is hard to see, because the errors that follow from it would mislead. */
+function refuseSlip(file: string, text: string, errorOffset?: number): void {
+  const slip = findYamlSlip(text, errorOffset);
+  if (slip !== undefined)
+    throw unreadable(file, `${slip.what} (line ${text.slice(0, slip.offset).split('\n').length})`);
+}
+
+function unreadable(file: string, why: string): ColonnadeError {
+  return new ColonnadeError('misconfigured', `${file} cannot be read: ${why.split('\n')[0]}`);
 }

@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'yaml';
 import { errorAt } from './errors.ts';
-import { findPasteArtifact } from './yaml-pasted.ts';
+import { findYamlSlip, LONE_CR } from './yaml-pasted.ts';
 
 /** The total number of nodes and characters that a document's aliases and merges may add. */
 export const ALIAS_BUDGET = 100_000;
@@ -13,7 +13,7 @@ const MERGE_TAG = 'tag:yaml.org,2002:merge';
 const REFUSED_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
 
 const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
-  '\r': 'a line that ends with CR alone; save the file with LF or CRLF line endings',
+  '\r': LONE_CR,
   '\0': 'a NUL character; if the file is UTF-16, save it as UTF-8',
   '\ufeff': 'a byte order mark; save the file without it',
 };
@@ -44,7 +44,7 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
   const [problem] = [...document.errors, ...warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
-    const slip = findPasteArtifact(text);
+    const slip = findYamlSlip(text, problem.pos[0]);
     if (slip !== undefined) throw errorAt(code, `not valid YAML: ${slip.what}`, text, slip.offset);
     // The library's own message may quote the text, which may be a secret.
     throw errorAt(

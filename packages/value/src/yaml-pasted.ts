@@ -1,19 +1,42 @@
-import { type Document, Scalar, visit } from 'yaml';
+import { CST, type Document, Lexer, Scalar, visit } from 'yaml';
 import { escapeCharacter } from './invisible.ts';
 
+type Slip = { offset: number; what: string };
+
+export const LONE_CR = 'a line that ends with CR alone; save the file with LF or CRLF line endings';
+
 const SLIPS: readonly (readonly [RegExp, string])[] = [
+  [/\r(?!\n)/u, LONE_CR],
   [/^(?:```|~~~)/mu, 'a Markdown fence; remove this line'],
   [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; use a regular space'],
 ];
 
 /**
- * Looks for artifacts of pasting from a web page or chat in invalid YAML. The parser would report an error only several
- * lines later.
+ * Looks for the real cause of an error in YAML, such as an artifact of pasting from a web page. The parser would report
+ * something else, often several lines later.
+ * @param errorOffset where the parser stopped
  */
-export function findPasteArtifact(text: string): { offset: number; what: string } | undefined {
+export function findYamlSlip(text: string, errorOffset = text.length): Slip | undefined {
   for (const [pattern, what] of SLIPS) {
     const found = pattern.exec(text);
     if (found !== null) return { offset: found.index + found[0].length - 1, what };
+  }
+  return findOpenQuote(text, errorOffset);
+}
+
+/** The lexer's signals, which are not part of the text. */
+const SIGNALS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
+
+function findOpenQuote(text: string, errorOffset: number): Slip | undefined {
+  let [offset, previous] = [0, ''];
+  for (const token of new Lexer().lex(text)) {
+    if (offset > errorOffset) break;
+    // A plain or block scalar may start with a quote too, but a signal precedes it.
+    const quote = previous === CST.SCALAR ? undefined : /^["']/u.exec(token)?.[0];
+    if (quote !== undefined && !token.slice(1).endsWith(quote))
+      return { offset, what: `a quote that is not closed; add the closing ${quote}` };
+    if (!SIGNALS.includes(token)) offset += token.length;
+    previous = token;
   }
   return undefined;
 }
@@ -25,10 +48,7 @@ const FALSE_INDENT = /^[ -]*[\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000]/
  * Looks for indentation with no-break spaces and the like. Such YAML is often valid, but the indented field leaves its
  * mapping. These characters are fine inside quotes and block scalars.
  */
-export function findFalseIndent(
-  text: string,
-  document: Document.Parsed,
-): { offset: number; what: string } | undefined {
+export function findFalseIndent(text: string, document: Document.Parsed): Slip | undefined {
   const offsets = Array.from(text.matchAll(FALSE_INDENT), (found) => found.index + found[0].length - 1);
   if (offsets.length === 0) return undefined;
   const quoted = new Uint8Array(text.length);

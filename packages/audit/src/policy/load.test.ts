@@ -59,6 +59,7 @@ describe('an invalid policy is rejected with the location of the error', () => {
     ['a tab as indentation', `${head}rules:\n\t- level: None`, /^line 4 column \d+: /u],
     ['a Markdown fence', `\`\`\`yaml\n${rule('')}\`\`\`\n`, /^line 1 .*a Markdown fence/u],
     ['a no-break space', rule('verbs:\u00a0[get]\n  users: [a]'), /^line 5 column 9: .*a no-break space/u],
+    ['an unclosed quote', `${head}rules:\n- level: "None\n\n    x\n`, /^line 4 column 10: .*not closed/u],
     ['a control character', `${head}rules: [{level: "\u0000"}]`, /^line 3: /u],
   ];
   for (const [what, text, place] of table) test(what, () => assert.match(refused(text), place));

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { findPasteArtifact, parseValue, ValueError } from '@colonnade/value';
+import { findYamlSlip, parseValue, ValueError } from '@colonnade/value';
 import {
   type Alias,
   isAlias,
@@ -87,7 +87,7 @@ export function readYaml(text: string): YamlReading {
   const directives = document.warnings.filter(({ code }) => code === 'BAD_DIRECTIVE');
   const [fault] = [...document.errors, ...directives];
   if (fault !== undefined) {
-    const slip = findPasteArtifact(text);
+    const slip = findYamlSlip(text, fault.pos[0]);
     const { line, col } = lines.linePos(slip?.offset ?? fault.pos[0]);
     throw policyError(
       `not valid YAML: ${slip?.what ?? fault.code.toLowerCase().replaceAll('_', ' ')}`,
