@@ -166,12 +166,15 @@ export function decrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, sea
   }
 }
 
+/** The key was right, but the plaintext is not a valid value. */
+export class UnstorableValue extends ColonnadeError {}
+
 function parsePlaintext(plaintext: Buffer): Value {
   try {
     return parseValue(plaintext, OPENED_LIMITS);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('decrypt_failed', 'the decrypted value is not JSON that can be stored exactly');
+    throw new UnstorableValue('decrypt_failed', 'the decrypted value is not JSON that can be stored exactly');
   }
 }
 

@@ -10,6 +10,7 @@ export {
   resealValue,
   rewrapDek,
   sealValue,
+  UnstorableValue,
 } from './envelope.ts';
 export { fixedKeys } from './fixed-keys.ts';
 export { explainKeyCommand, KEY_COMMAND_LIMIT_S, withoutKeys } from './key-command.ts';

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts';
 import type { SaltBoxPillar } from '@colonnade/estate-store/salt-box';
-import { fixedKeys, openValue } from '@colonnade/keyring';
+import { fixedKeys, openValue, UnstorableValue } from '@colonnade/keyring';
 import { isMapping, type Value } from '@colonnade/value';
 import type { Finding } from './ledger.ts';
 
@@ -31,7 +31,7 @@ export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): O
       if (!(thrown instanceof ColonnadeError)) throw thrown;
       if (thrown.code === 'value_invalid') return { verdict: 'unreadable', why: thrown.message };
       // The key was right, but Python can also write NaN and arbitrarily large integers.
-      if (thrown.message.includes('stored exactly')) return { verdict: 'misfit', why: thrown.message };
+      if (thrown instanceof UnstorableValue) return { verdict: 'misfit', why: thrown.message };
     }
   }
   return { verdict: 'unreadable', why: 'it does not decrypt with this key' };
