@@ -19,7 +19,8 @@ const chosen = COMMANDS.flatMap(({ examples, calls }) =>
   examples
     .map(([line]) => line)
     .filter(
-      (line, index) => isSoakTest || (index === 0 && calls !== undefined) || groupOf(line) === 'onHosts',
+      (line, index) =>
+        isSoakTest || (index === 0 && typeof calls === 'string') || groupOf(line) === 'onHosts',
     ),
 );
 

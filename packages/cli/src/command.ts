@@ -59,14 +59,21 @@ export type Command = {
   options: Readonly<Record<string, OptionSpec>>;
   /** At least one working command line, without the leading `colonnade`. */
   examples: readonly (readonly [line: string, what: string])[];
-  /** The API operation that this command wraps, if any. */
-  calls?: OperationName;
+  /**
+   * The API operation that this command wraps or, if it sends several requests, a list of those that write. They decide
+   * whether it takes `--reason`, `--propose`, `--emergency` and `--force`.
+   */
+  calls?: OperationName | readonly OperationName[];
   /**
    * @returns the exit code, or nothing for 0
    * @throws ColonnadeError
    */
   run(session: Session, given: Given): Promise<number> | Promise<void>;
 };
+
+export function callsOf({ calls = [] }: Command): readonly OperationName[] {
+  return [calls].flat();
+}
 
 type Definition<A extends Record<string, ArgumentSpec>, O extends Record<string, OptionSpec>> = Pick<
   Command,

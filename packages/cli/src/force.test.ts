@@ -22,6 +22,7 @@ test("--force applies to a command's writes, not its reads", async () => {
       path: 'pillar undo',
       summary: '',
       examples: [],
+      calls: ['GET /pillars/:pid', 'DELETE /pillars/:pid'],
       async run({ api }) {
         await api().call('GET /pillars/:pid', { params: { pid: 'p' } });
         await api().call('DELETE /pillars/:pid', { params: { pid: 'p' } });
@@ -41,6 +42,7 @@ test('--force keeps the rest of a query', async () => {
       path: 'pillar undo',
       summary: '',
       examples: [],
+      calls: ['GET /pillars/:pid', 'DELETE /pillars/:pid'],
       async run({ api }) {
         await api().call('DELETE /pillars/:pid', { params: { pid: 'p' }, query: { other: 'kept' } as never });
       },

@@ -1,15 +1,9 @@
 import { type Api, FORCEABLE } from '@colonnade/api-client';
-import type { Command } from './command.ts';
-
-/** Commands that may call a `FORCEABLE` operation without declaring it in `calls`. */
-const ALSO_FORCEABLE: ReadonlySet<string> = new Set([
-  ...['edit', 'replace', 'restore', 'seal', 'set', 'undo', 'unseal'].map((verb) => `pillar ${verb}`),
-  'scope restore',
-]);
+import { type Command, callsOf } from './command.ts';
 
 /** Adds `--force` to a command that changes pillars, and returns other commands unchanged. */
 export function withForce(command: Command): Command {
-  if (!FORCEABLE.has(command.calls ?? '') && !ALSO_FORCEABLE.has(command.path.join(' '))) return command;
+  if (!callsOf(command).some((name) => FORCEABLE.has(name))) return command;
   return {
     ...command,
     options: { ...command.options, force: { help: 'write even if it breaks references' } },

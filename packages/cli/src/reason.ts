@@ -1,22 +1,15 @@
 import { LIMITS } from '@colonnade/contracts';
-import type { Command, Given } from './command.ts';
+import { type Command, callsOf, type Given } from './command.ts';
 import { usageError } from './errors.ts';
 
-/** Commands that write through the API without declaring an operation in `calls`. */
-const WRITING = new Set([
-  ...['import', 'key rewrap', 'master create', 'master set', 'minion add', 'minion remove', 'scope restore'],
-  ...['pillar edit', 'pillar replace', 'pillar restore', 'pillar rotate', 'pillar undo'],
-  ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
-  ...['adopt', 'apply', 'hooks run', 'task create', 'template defaults', 'template set'],
-  ...['repository set', 'repository trust', 'repository untrust', 'proposal approve', 'protection trust'],
-]);
+export const REASON_OPTION = {
+  reason: { value: 'TEXT', help: 'the reason for this change, for the history and the audit log' },
+} as const;
 
 /** Adds `--reason` to a command that writes. The session sends the reason with each request. */
 export function withReason(command: Command): Command {
-  const writes = WRITING.has(command.path.join(' ')) || command.calls?.startsWith('GET ') === false;
-  if (!writes) return command;
-  const reason = { value: 'TEXT', help: 'the reason for this change, for the history and the audit log' };
-  return { ...command, options: { ...command.options, reason } };
+  if (callsOf(command).every((name) => name.startsWith('GET '))) return command;
+  return { ...command, options: { ...command.options, ...REASON_OPTION } };
 }
 
 /**

@@ -1,30 +1,23 @@
 import { type ProposalCreated, REVIEWABLE, type ReviewMode } from '@colonnade/api-client';
 import type { ProposalView } from '@colonnade/contracts';
 import { parsePath, readKey, showPath } from '@colonnade/value/outline';
-import type { Command, Given } from './command.ts';
+import { type Command, callsOf, type Given } from './command.ts';
 import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import { escapeLine } from './terminal/escape.ts';
 
-/** Commands whose single write may be held by a protection, but that don't declare an operation in `calls`. */
-const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
-  ...['edit', 'replace', 'restore', 'rotate', 'seal', 'set', 'undo', 'unseal'].map(
-    (verb) => `pillar ${verb}`,
-  ),
-  ...['apply', 'import', 'master set', 'minion add', 'minion remove', 'scope restore'],
-  ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
-  ...['repository set', 'repository trust', 'repository untrust', 'protection trust'],
-]);
+export const REVIEW_OPTIONS = {
+  propose: { help: 'propose the change for approval instead of writing it' },
+  emergency: { help: 'write without approvals or checks; this raises an alert' },
+} as const;
 
 /**
  * Adds `--propose` and `--emergency` to a command that a protection may hold. The session sends the choice with each
  * request.
  */
 export function withReview(command: Command): Command {
-  if (!REVIEWABLE.has(command.calls ?? '') && !ALSO_REVIEWABLE.has(command.path.join(' '))) return command;
-  const propose = { help: 'propose the change for approval instead of writing it' };
-  const emergency = { help: 'write without approvals or checks; this raises an alert' };
-  return { ...command, options: { ...command.options, propose, emergency } };
+  if (!callsOf(command).some((name) => REVIEWABLE.has(name))) return command;
+  return { ...command, options: { ...command.options, ...REVIEW_OPTIONS } };
 }
 
 /**

@@ -52,7 +52,7 @@ describe('the command table', () => {
     // This command fixes a held inventory, so test/salt covers it.
     run.add('protection trust');
     // test/examples runs each command that sends only one request.
-    for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
+    for (const { path, calls } of COMMANDS) if (typeof calls === 'string') run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
   });
 

@@ -95,6 +95,7 @@ const applyCommand = defineCommand({
     yes: { short: 'y', help: 'do not ask for confirmation on a terminal' },
   },
   examples: [['apply estate', 'apply the committed files']],
+  calls: ['POST /estate-files/apply'],
   async run(given, { args: { folder }, options }) {
     checkDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);

@@ -1,13 +1,15 @@
 import { ADOPT_OPTIONS } from '../adopt/options.ts';
 import { defineCommand, type Given } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { REASON_OPTION } from '../reason.ts';
 
 export const adoptCommand = defineCommand({
   path: 'adopt',
   summary: 'take over the masters, minions, collections, tasks and pillars of Salt.Box 0.2.0',
   details:
     'With --from, reads the Salt.Box database, shows the changes, asks for confirmation, and imports all or nothing. It never writes to that database. Secrets are decrypted in memory, and Colonnade encrypts them again with its own key. Requires an admin token. Use --store for pillars that another program wrote in Colonnade’s format. That writes directly to the store, without events or audit records, so run "generation run --all" afterward. Exits with 8 if a dry run finds documents that do not fit, or nothing to adopt.',
-  options: ADOPT_OPTIONS,
+  // It has no `calls`, because an adoption cannot be proposed.
+  options: { ...ADOPT_OPTIONS, ...REASON_OPTION },
   examples: [
     ['adopt --from mongodb://db-1:27017/saltbox --key-file saltbox.key --dry-run', 'show the plan'],
     ['adopt --from mongodb://db-1:27017/saltbox --key-file saltbox.key', 'show the plan, confirm, and adopt'],

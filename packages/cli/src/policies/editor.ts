@@ -4,6 +4,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { readLibrary } from '@colonnade/policies';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { REASON_OPTION } from '../reason.ts';
+import { REVIEW_OPTIONS } from '../review.ts';
 import { allFields, show } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
@@ -40,7 +42,7 @@ export const TECHNIQUE_EDITOR = [
       technique: { help: 'CATEGORY/ID/VERSION' },
       folder: { help: 'folder with technique.yaml, init.sls and, optionally, resource/' },
     },
-    options: { ...REPOSITORY_OPTION, ...LOSS_OPTION },
+    options: { ...REPOSITORY_OPTION, ...LOSS_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
     async run(session, { args, options }) {
       if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
@@ -70,7 +72,7 @@ export const TECHNIQUE_EDITOR = [
     summary: 'delete a technique from the repository, and run the hooks',
     details: `The technique stays loaded until you delete its pillar. ${HOOKS}`,
     args: { technique: { help: 'ID/VERSION' } },
-    options: { ...REPOSITORY_OPTION, ...YES_OPTION },
+    options: { ...REPOSITORY_OPTION, ...YES_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
     async run(session, { args: { technique }, options }) {
       const repository = path.resolve(options.repository ?? '.');

@@ -33,6 +33,7 @@ export const RULES = [
     examples: [
       ['directive create welcome motd/1.0 --collection web --parameters welcome.yaml', 'in a collection'],
     ],
+    calls: ['POST /pillars'],
     async run(session, { args: { id, technique }, options }) {
       const target = requireTarget(options);
       if (options.priority !== undefined && !/^(?:\d|10)$/u.test(options.priority))
@@ -68,6 +69,7 @@ export const RULES = [
       ...LOSS_OPTION,
     },
     examples: [['rule set base --collection web --collection db --directive welcome', 'for two collections']],
+    calls: ['POST /pillars', 'PUT /pillars/:pid'],
     async run(session, { args: { id }, options }) {
       const { name, directive, collection: collections } = options;
       const fields = given({ name, directives: directive.length > 0 ? [...directive] : undefined });

@@ -49,6 +49,7 @@ export const TECHNIQUES = [
       'Requires the admin role. A technique with errors keeps its loaded version; the others are still loaded, and the exit code is 7. A technique that is no longer in the commit stays loaded. Serve the same commit from your Salt masters’ file server, because a minion runs a technique only if its files match the loaded ones.',
     options: { ...REPOSITORY_OPTION, 'dry-run': { help: 'only show what would change' }, ...YES_OPTION },
     examples: [['technique reload --repository /srv/policies', 'after a commit']],
+    calls: ['POST /import'],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {
       const api = session.api();
       const files = readCommit(repository);

@@ -82,6 +82,7 @@ export const HOOKS = [
         'with the minion’s current policies',
       ],
     ],
+    calls: ['POST /hooks/:event/run'],
     async run(session, given) {
       const run = await requestRun(session, given, {});
       await show(session, run, runFields);

@@ -66,6 +66,7 @@ export const importCommand = defineCommand({
     ],
     ['import --minion-yaml ./minions --master salt-a', './minions/web-1.example.yaml, and so on'],
   ],
+  calls: ['POST /import'],
   async run(session, { args, options }) {
     const { 'dry-run': dryRun, yes } = options;
     if (!dryRun && !yes && args.file === '-')

@@ -61,6 +61,7 @@ export const KEYS = [
       ['key rewrap pillars --wait', 'wait until no secret uses an older version'],
       ['key rewrap pillars --status', 'how much is left'],
     ],
+    calls: ['POST /keys/:name/rewrap'],
     async run(session, { args: { name }, options: { wait, status } }) {
       let now = await session
         .api()

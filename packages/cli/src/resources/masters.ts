@@ -48,6 +48,7 @@ export const MASTERS = [
       ['master create salt-east --env prod --save salt-east', 'save the credentials to files'],
       ['master create salt-west --on-unknown-minion refuse', 'serve only registered minions'],
     ],
+    calls: ['POST /masters'],
     async run(session, { args: { id }, options: { env, save, ...more } }) {
       const body = {
         id,
@@ -128,6 +129,7 @@ export const MASTERS = [
       ...LOSS_OPTION,
     },
     examples: [['master set salt-east --env prod --env stage', 'two environments']],
+    calls: ['PUT /masters/:id'],
     run: (session, { args: { id }, options: { env, yes, ...more } }) =>
       readModifyWrite(
         session,

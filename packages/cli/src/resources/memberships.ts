@@ -57,6 +57,7 @@ export const MEMBERSHIPS = [
       ['minion add salt-east shop-3.example --like shop-1.example', 'a new host of an existing role'],
       ['colonnade minion add salt-east - --collection shop < minions.txt', 'the minions in a file'],
     ],
+    calls: ['PUT /masters/:master/minions/:id'],
     run: (session, given) => change(session, given, 'add'),
   }),
   defineCommand({
@@ -69,6 +70,7 @@ export const MEMBERSHIPS = [
       ['minion remove salt-east shop-1.example --collection shop', 'one minion'],
       [`minion remove salt-east 'shop-*' --collection shop --yes`, 'many, without asking'],
     ],
+    calls: ['PUT /masters/:master/minions/:id'],
     run: (session, given) => change(session, given, 'remove'),
   }),
 ];

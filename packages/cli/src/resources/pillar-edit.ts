@@ -44,6 +44,7 @@ export const pillarEdit = defineCommand({
     ['pillar edit vhosts --collection shop', 'with $VISUAL or $EDITOR'],
     ['EDITOR="code --wait" colonnade pillar edit motd --base', 'with a graphical editor'],
   ],
+  calls: ['PUT /pillars/:pid', 'PUT /pillars/:pid/outline'],
   async run(session, given) {
     const pillar = await readPillar(session, given);
     if (isWholeSecret(pillar)) {

@@ -26,6 +26,7 @@ export const PILLAR_ROTATION = [
       ['pillar rotate cache --base', 'a new password'],
       ['pillar rotate cache --base --drop-previous', 'after a leak, discard the old value immediately'],
     ],
+    calls: ['POST /pillars/:pid/rotate'],
     async run(session, { args, options }) {
       const api = session.api();
       const { target, minion } = splitMinion(options);

@@ -51,6 +51,7 @@ export const PILLAR_SECRETS = [
       ['pillar replace db --collection shop --value-file db.yaml', 'a mapping from a file'],
       ['pillar replace postgres --collection shop --field password', 'one secret field'],
     ],
+    calls: ['POST /pillars/:pid/replace'],
     async run(session, given) {
       const { field } = given.options;
       const keys = readPath(field ?? '');

@@ -77,6 +77,7 @@ export const PROPOSALS = [
       ...YES_OPTION,
     },
     examples: [['proposal approve 0my5sy05jf91 --apply', 'review, approve and apply it']],
+    calls: ['POST /proposals/:id/approve', 'POST /proposals/:id/apply'],
     async run(session, { args: params, options }) {
       checkDigest(options.confirm, 'proposal get');
       const api = session.api();

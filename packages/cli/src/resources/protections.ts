@@ -82,6 +82,7 @@ export const PROTECTIONS = [
         'propose that a master’s inventories need no approval',
       ],
     ],
+    calls: ['PUT /protections/:id'],
     async run(session, { args: { name: id, user }, options: { token } }) {
       const api = session.api();
       const before = await api.call('GET /protections/:id', { params: { id } });

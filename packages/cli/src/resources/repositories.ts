@@ -91,6 +91,7 @@ export const REPOSITORIES = [
     args,
     options: SCOPE_OPTIONS,
     examples: [['repository set main --base --collection shop', 'only these two']],
+    calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options }) {
       const owns = scopesOf(options);
       return change(session, name, () => ({ owns }));
@@ -121,6 +122,7 @@ export const REPOSITORIES = [
       ['repository trust main --ci estate-plan --may plan', 'for pull requests'],
       ['repository trust main --ci estate-apply --may apply --allow secret-refs', 'for the main branch'],
     ],
+    calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options: { ci, may, allow } }) {
       if (may === 'plan' && allow.length > 0) throw usageError('--allow requires --may apply');
       const trust = { ci, may, allow: [...new Set(allow)] };
@@ -135,6 +137,7 @@ export const REPOSITORIES = [
     args,
     options: CI_OPTION,
     examples: [['repository untrust main --ci estate-plan', 'takes effect on the next request']],
+    calls: ['PUT /repositories/:id'],
     run: (session, { args: { name }, options: { ci } }) =>
       change(session, name, ({ trusts }) => {
         if (trusts.some((one) => one.ci === ci)) return { trusts: trusts.filter((one) => one.ci !== ci) };

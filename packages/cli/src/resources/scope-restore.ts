@@ -32,6 +32,7 @@ export const scopeRestore = defineCommand({
     ['scope restore base --at 42 --dry-run', 'preview restoring base to clock 42'],
     ['scope restore collection:shop --at 12h', 'as it was twelve hours ago'],
   ],
+  calls: ['POST /scopes/restore'],
   async run(session, { args, options }) {
     const at = momentOf('at', options.at);
     const body: Restore = {

@@ -54,6 +54,7 @@ export const TASKS = [
       ['task create deploy --minion salt-east/shop-1.example --values values.yaml', 'for one minion'],
       ['task create deploy --collection shop --default version --secrets secrets.yaml', 'for a collection'],
     ],
+    calls: ['POST /tasks'],
     async run(session, { args: { template }, options }) {
       const { minion, collection, save } = options;
       const minions: NamedMinion[] = [];

@@ -40,6 +40,7 @@ export const TEMPLATES = [
         'change some defaults and remove one',
       ],
     ],
+    calls: ['PUT /tasks/template/:tpl_id/defaults'],
     async run(session, { args: { id }, options }) {
       const api = session.api();
       const params = { tpl_id: id };
@@ -95,6 +96,7 @@ export const TEMPLATES = [
       ...IF_MATCH_OPTION,
     },
     examples: [['template set deploy --schema deploy.json', 'replace the schema']],
+    calls: ['PUT /tasks/templates/:tpl_id'],
     run(session, { args: { id }, options }) {
       const record = { params: { tpl_id: id }, etag: options['if-match'] };
       return readModifyWrite(session, 'PUT /tasks/templates/:tpl_id', record, async (before) => ({

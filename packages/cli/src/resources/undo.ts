@@ -31,6 +31,7 @@ export const UNDO = [
       ['pillar restore motd --base --clock 42', 'an earlier value'],
       ['pillar restore old_motd --base', 'a deleted pillar'],
     ],
+    calls: ['POST /pillars/:pid/restore'],
     async run(session, given) {
       const { clock, 'if-match': etag } = given.options;
       const wanted = clock === undefined ? undefined : BigInt(countOf('clock', clock));
@@ -61,6 +62,12 @@ export const UNDO = [
     examples: [
       ['pillar undo motd --base', 'review the last change and confirm'],
       ['pillar undo motd --base --yes', 'without asking'],
+    ],
+    calls: [
+      'POST /pillars/:pid/restore',
+      'POST /pillars/:pid/rename',
+      'POST /pillars/:pid/move',
+      'DELETE /pillars/:pid',
     ],
     async run(session, given) {
       const api = session.api();

@@ -38,7 +38,7 @@ export async function namesOf(
         query: { master: near.master, search: start, limit: String(limit) },
       });
     const list = commands.find(({ path }) => path.join(' ') === `${kind} list`);
-    if (list?.calls === undefined || !/^GET [^:]+$/u.test(list.calls)) return undefined;
+    if (typeof list?.calls !== 'string' || !/^GET [^:]+$/u.test(list.calls)) return undefined;
     return (await api().call(list.calls, {
       query: list.options.limit ? { limit: String(limit) } : {},
     })) as Named;
