@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
+import { checkCycles } from './cycles.ts';
 import { checkEstateWrites } from './estate-writes.ts';
 import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
@@ -22,6 +23,17 @@ async function withFiles(
   }
   return await check(dir.path, Object.keys(contents));
 }
+
+describe('checkCycles', () => {
+  it("finds a cycle of types in the console's components", async () => {
+    const [list, row] = ['packages/console/app/list.ts', 'packages/console/app/row.tsx'];
+    const files = {
+      [list]: "import { Row } from './row.tsx';",
+      [row]: "import type { Item } from './list.ts';",
+    };
+    assert.deepEqual(await withFiles(files, checkCycles), [`${list} -> ${row} -> ${list}`]);
+  });
+});
 
 describe('checkEstateWrites', () => {
   it('rejects store writes from outside the pipeline, except for tokens', async () => {

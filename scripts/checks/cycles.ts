@@ -3,7 +3,7 @@ import path from 'node:path';
 import { relativeImports } from './relative-imports.ts';
 
 /** The source files of a package or service must have no import cycles, even type-only ones. */
-const ACYCLIC = /^(?:packages|services)\/[^/]+\/src\/.*(?<!\.test)\.ts$/u;
+const ACYCLIC = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
 
 /** Returns one line for each import cycle. */
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {

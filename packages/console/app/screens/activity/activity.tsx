@@ -7,7 +7,8 @@ import { address, setQuery } from '../../lib/address.ts';
 import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { Button, Chip, News } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
-import { type Entry, type EntryFilter, readEntries } from './entries.ts';
+import { type EntryFilter, readEntries } from './entries.ts';
+import type { Entry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
 
 /**

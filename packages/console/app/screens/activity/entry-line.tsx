@@ -10,7 +10,7 @@ import { showBriefly } from '../../lib/values.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { InEmergency } from '../../parts/in-emergency.tsx';
-import type { Entry } from './entries.ts';
+import type { Entry } from './entry.ts';
 import { maskSealed, wordEntry } from './wording.ts';
 
 /** A version matches an audit record if the same user wrote it at most this long before the record. */

@@ -3,7 +3,7 @@ import { generatedNameOf, isGeneratedName, markersIn, writeReference } from '@co
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import type { Entry } from './entries.ts';
+import type { Entry } from './entry.ts';
 
 /**
  * Replaces the entries for the values of a `per: minion` recipe with one entry for each user. It takes the place and

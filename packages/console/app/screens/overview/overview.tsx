@@ -9,7 +9,8 @@ import { mayEverywhere, ownCollections } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
 import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
-import { type Entry, readEntries } from '../activity/entries.ts';
+import { readEntries } from '../activity/entries.ts';
+import type { Entry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { Card } from './card.tsx';
 

@@ -1,0 +1,28 @@
+import type { AuditEntry } from '@colonnade/contracts';
+
+/** One line of the activity feed: a user, an action and its object. */
+export type Entry = {
+  id: string;
+  at: string;
+  kind: AuditEntry['kind'] | 'run';
+  user: string;
+  deed: string;
+  object: string;
+  link?: string;
+  place?: string;
+  /** Replaces `place` in an entry from the audit log, with its leading separator: " in web". */
+  where?: string;
+  /** The end of the sentence: a summary of the change, or why it didn't happen. */
+  rest?: string;
+  reason?: string;
+  /** Set when a pillar was changed. */
+  pid?: string;
+  /** The clock of the pillar's version, if the entry comes from the pillar rather than from the audit log. */
+  clock?: number;
+  /** Set if the audit log records a move or a rename. Older records don't say where the pillar went. */
+  isMove?: boolean;
+  /** Set if a recent emergency wrote to this pillar. Only the history knows whether it wrote this version. */
+  mayBeEmergency?: boolean;
+  outcome?: AuditEntry['outcome'];
+  details: Record<string, string>;
+};
