@@ -63,6 +63,17 @@ export const DIFFERENCES: readonly Difference[] = [
     ],
   },
   {
+    reason:
+      'A proposal shows a moved pillar as a move, as a plan does, instead of a deletion and a creation.',
+    tests: [
+      {
+        file: 'test/review/protections.long.test.ts',
+        name: 'a proposed rule shows its new members',
+        error: /store \(moved from collection prod shop\)/u,
+      },
+    ],
+  },
+  {
     reason: 'Effects have more rows, for the collections that minions join and leave.',
     tests: [
       {

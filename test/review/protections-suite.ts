@@ -331,7 +331,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     );
     assert.match(
       await run('lead', `proposal get ${renaming}`),
-      /- collection prod +shop \(rename\).*store \(rename\)/su,
+      /Changes\n +~ collection prod +store \(moved from collection prod shop\) +\(secret\)\nEffects/u,
     );
     await run('admin', `proposal close ${renaming}`);
   });

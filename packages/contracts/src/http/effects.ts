@@ -68,6 +68,8 @@ export type Coverage = z.output<typeof zCoverage>;
 export const zPlanOutcome = z.strictObject({
   /** One entry for each row of `effects.changes`, in the same order. */
   coverage: z.array(zCoverage),
+  /** The number of pillar names that have more rows than `effects` lists. A proposal has `more_paths` instead. */
+  effects_more: int().optional(),
   /** Up to 100 written pillars that have no effect, or whose references replace a mapping. Omitted if empty. */
   warnings: z
     .array(z.strictObject({ pillarenv: z.string(), name: z.string(), detail: z.string() }))

@@ -14,7 +14,8 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   cursor: '`next_cursor` from the previous page.',
   at: 'A clock, or a time such as `2026-01-31T12:00:00Z`.',
   force: 'Write even if references break. This is noted in the audit record. Default: `false`.',
-  propose: 'Create a proposal (202) instead of writing. Requires a reason. Default: `false`.',
+  propose:
+    "Create a proposal (202) instead of writing. Requires a reason. With `git`, it only holds new secrets for a repository's files. Default: `false`.",
   emergency:
     'Bypass approvals and checks, as an admin or on-call user. Requires a reason and raises an alert. Default: `false`.',
   dry_run: 'Only show what would happen. Default: `false`.',

@@ -130,6 +130,7 @@ export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
 }
 
 const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
+const zPropose = z.enum(['true', 'false', 'git'], 'must be "true", "false" or "git"').optional();
 
 /**
  * Adds `propose` and `emergency` to the query. They are not headers because an older pillar-api would ignore a header
@@ -137,7 +138,7 @@ const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional(
  */
 function withReviewFields(query: z.ZodType | undefined): z.ZodType {
   const shape = query instanceof z.ZodObject ? query.shape : {};
-  return z.strictObject({ ...shape, propose: zSwitch, emergency: zSwitch });
+  return z.strictObject({ ...shape, propose: zPropose, emergency: zSwitch });
 }
 
 const zAnyParams = z.record(z.string(), z.string());

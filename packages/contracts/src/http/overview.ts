@@ -26,6 +26,8 @@ const zHealthProblem = z.strictObject({
   unknown: z.array(z.string()).optional(),
   /** For a hook: its event, and the subject of the failed run. */
   run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
+  /** For an emergency change: the ID of its proposal. */
+  proposal: z.string().optional(),
 });
 export type HealthProblem = z.infer<typeof zHealthProblem>;
 

@@ -13,7 +13,7 @@ export type ProposalState = (typeof PROPOSAL_STATES)[number];
 export const zProposalView = z.strictObject({
   id: z.string(),
   state: z.enum(PROPOSAL_STATES),
-  /** True if the proposal is open and not outdated, or is an emergency write that has not been acknowledged. */
+  /** True if the proposal is open and neither outdated nor for git, or is an unacknowledged emergency write. */
   waiting: z.boolean(),
   /**
    * Set if a later write prevents an open proposal from being applied. `why` is a sentence that includes the other
@@ -52,6 +52,8 @@ export const zProposalView = z.strictObject({
       fields: z.array(z.strictObject({ id: z.string(), path: z.string() })),
     })
     .optional(),
+  /** Set if the proposal only holds these secrets for the files, so that it cannot be approved or applied. */
+  for_git: z.boolean().optional(),
   /**
    * The user who applied, closed or acknowledged the proposal. Absent if it was closed automatically because a pillar
    * was encrypted or purged. `how` is `withdrawn` or `rejected` if someone asked to close it, and `used` if

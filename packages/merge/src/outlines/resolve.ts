@@ -53,6 +53,8 @@ export type ResolveOptions = {
    * The result of `grainsOf`, or `supposed` to assume that every grain exists and resolves to its own placeholder text.
    */
   grains?: ValueObject | 'supposed' | undefined;
+  /** Resolves each grain that `grains` lacks to its placeholder text. */
+  supposesGrains?: boolean;
   /** The plaintext of each needed record that holds secrets. Without it, secrets become stand-ins. */
   opened?: ReadonlyMap<PillarRecord, Value> | undefined;
   /** Assumes that per-minion generated values exist instead of reading them. Valid only without `opened`. */
@@ -332,9 +334,11 @@ export function createResolver(
 
   /** Allows only scalars, so that a minion can't inject keys, markers or stand-ins into its pillar. */
   function grainAt(reference: Reference): Value {
-    if (grains === 'supposed') return `\${${writeReference(reference.name, reference.keys)}}`;
+    const placeholder = () => `\${${writeReference(reference.name, reference.keys)}}`;
+    if (grains === 'supposed') return placeholder();
     const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
     if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
+    if (options.supposesGrains) return placeholder();
     throw new Unresolvable(`the minion's inventory has no string, number or boolean at ${show(reference)}`);
   }
 

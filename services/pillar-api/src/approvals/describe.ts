@@ -11,7 +11,7 @@ import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
 import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
 import { nameEnv } from '../estate/name-env.ts';
 import { schemaForm } from '../estate/schema-form.ts';
-import { type Compared, changeRows } from '../git/change-rows.ts';
+import { type Compared, changeRows, moveRow } from '../git/change-rows.ts';
 import { collectionForm, pillarForm } from '../git/file-form.ts';
 import { findReplacedSecrets, type Replaced } from '../git/replaced-secrets.ts';
 import { keyOf, type MinionKey } from '../minions/reach.ts';
@@ -59,12 +59,9 @@ async function compare(store: Store, mutation: Mutation): Promise<Described[]> {
 /**
  * Builds the rows for one change. A secret's file form doesn't show a new value, so a changed secret gets an extra row.
  */
-function rowsOf({ isSecret = false, replaced = [], ...compared }: Described): ChangeRow[] {
-  const { kind, scope, name } = compared;
-  const rows = [
-    ...changeRows(compared),
-    ...replaced.map((one): ChangeRow => ({ op: 'update', kind, scope, ...one, secret: true })),
-  ];
+function rowsOf(described: Described): ChangeRow[] {
+  const { kind, scope, name, isSecret = false } = described;
+  const rows = visibleRows(described);
   const path = name === undefined ? '' : writeReference(name, []);
   const mayHideChange = isSecret && rows.every(({ secret }) => !secret);
   return rows.length === 0 || mayHideChange
@@ -72,7 +69,15 @@ function rowsOf({ isSecret = false, replaced = [], ...compared }: Described): Ch
     : rows;
 }
 
-/** A purge, move, restore or unseal is named in the row's path, because released clients reject any other `op`. */
+function visibleRows({ replaced = [], ...compared }: Described): ChangeRow[] {
+  const { kind, scope } = compared;
+  return [
+    ...changeRows(compared),
+    ...replaced.map((one): ChangeRow => ({ op: 'update', kind, scope, ...one, secret: true })),
+  ];
+}
+
+/** A purge, restore or unseal is named in the row's path, because released clients reject any other `op`. */
 async function describePillarMutation(store: Store, mutation: Mutation): Promise<ChangeRow[]> {
   const pid = pidOf(mutation);
   const before = pid === undefined ? undefined : await store.getPillar(pid);
@@ -81,12 +86,11 @@ async function describePillarMutation(store: Store, mutation: Mutation): Promise
     const last = before ?? (await store.getVersion(mutation.pid));
     return describePillar(last, undefined).map((row) => ({ ...row, path: `${row.path} (purge)` }));
   }
-  if (mutation.kind === 'pillar.move' || mutation.kind === 'pillar.restore') {
-    const after = pillarAfter(mutation, before);
-    const moved = before?.pillarenv === after?.pillarenv ? 'rename' : 'move';
-    const verb = mutation.kind === 'pillar.move' ? moved : 'restore';
-    return describePillar(before, after).map((row) => ({ ...row, path: `${row.path} (${verb})` }));
-  }
+  if (mutation.kind === 'pillar.restore')
+    return describePillar(before, pillarAfter(mutation, before)).map((row) => ({
+      ...row,
+      path: `${row.path} (restore)`,
+    }));
   const deferred = deferredOf(mutation);
   if (deferred?.step !== 'unseal' || before === undefined)
     return describePillar(before, pillarAfter(mutation, before));
@@ -96,31 +100,24 @@ async function describePillarMutation(store: Store, mutation: Mutation): Promise
 
 /** `before` is undefined for a new pillar, and `after` for a deleted one. */
 export function describePillar(before: PillarDraft | undefined, after: PillarDraft | undefined): ChangeRow[] {
-  return comparePillar(before, after).flatMap(rowsOf);
-}
-
-function comparePillar(before: PillarDraft | undefined, after: PillarDraft | undefined): Described[] {
-  const at = (place: PillarDraft, was?: PillarDraft, is?: PillarDraft): Described => {
-    const [old, now] = [was && pillarForm(was), is && pillarForm(is)];
-    const isSecret = was !== undefined && is !== undefined && hasOtherSecrets(was, is);
-    const replaced = isSecret ? findReplacedSecrets(place.name, was.value, is.value) : [];
-    const sides = {
-      before: old?.form,
-      after: now?.form,
-      hidden: [old?.hidden ?? false, now?.hidden ?? false] as const,
-    };
-    return {
-      kind: 'pillar',
-      scope: nameEnv(place.pillarenv),
-      name: place.name,
-      isSecret,
-      replaced,
-      ...sides,
-    };
+  const place = after ?? before;
+  if (place === undefined) return [];
+  const [old, now] = [before && pillarForm(before), after && pillarForm(after)];
+  const isSecret = before !== undefined && after !== undefined && hasOtherSecrets(before, after);
+  const described: Described = {
+    kind: 'pillar',
+    scope: nameEnv(place.pillarenv),
+    name: place.name,
+    before: old?.form,
+    after: now?.form,
+    hidden: [old?.hidden ?? false, now?.hidden ?? false],
+    replaced: isSecret ? findReplacedSecrets(place.name, before.value, after.value) : [],
   };
-  if (before?.pillarenv === after?.pillarenv && before?.name === after?.name)
-    return after === undefined ? [] : [at(after, before, after)];
-  return [...(before ? [at(before, before)] : []), ...(after ? [at(after, undefined, after)] : [])];
+  if (before === undefined || (before.pillarenv === place.pillarenv && before.name === place.name))
+    return rowsOf({ ...described, isSecret });
+  // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
+  const from = { scope: nameEnv(before.pillarenv), name: before.name };
+  return [moveRow(described, from), ...visibleRows(described)];
 }
 
 /** Whether the pillar's secrets have changed. Fields are compared by ID, which changes whenever the value does. */

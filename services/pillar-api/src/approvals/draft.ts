@@ -23,6 +23,7 @@ type Draft = Offered & {
   author: Person;
   protections: readonly ProtectionRecord[];
   skipped?: readonly string[];
+  isForGit?: boolean | undefined;
 };
 
 /** The maximum number of changes that a proposal still lists after its values are dropped. */
@@ -75,7 +76,12 @@ export async function propose(parts: DraftParts, draft: Draft): Promise<Proposal
   checkReadable(draft, text, rows);
   const offered = await findOffer(store, mutations);
   const sealed = offered && (await store.listRepositories()).length > 0 ? offered : undefined;
-  const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed };
+  const isForGit = draft.isForGit || undefined;
+  if (isForGit && sealed === undefined) {
+    const why = offered ? 'there is no repository' : 'this is not a new secret for a single pillar';
+    throw new ColonnadeError('unprocessable', `not proposed for git, because ${why}`, { field: 'propose' });
+  }
+  const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed, isForGit };
   const own = (await readOpenProposals(store)).filter(
     ({ author, expiresAtMs }) => nameOf(author) === by && expiresAtMs > Date.now(),
   );

@@ -96,6 +96,6 @@ function findingsOf(all: readonly Proposal[]): Finding[] {
     const who = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
     const title = `${nameOf(author)} made an emergency change: ${reason}`;
     const detail = `${who} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
-    return { check: 'emergency', about: id, problem: { urgency: 'soon', title, detail } };
+    return { check: 'emergency', about: id, problem: { urgency: 'soon', title, detail, proposal: id } };
   });
 }

@@ -225,11 +225,26 @@ function asItLastWas(stored: MinionRecord, { fleets }: EstateChange): Member {
   return { minion, stored, collections: [stored.collections, minion.collections] };
 }
 
-/** Lists the rows of `first` before the other rows of `all`, with the counts from `all` where it has them. */
+/** Lists the rows of `first` before the other rows of `all`. */
 function withFirst(first: Effects, all: Effects): Effects {
-  const others = new Map(all.changes.map((row) => [identifyRow(row), row]));
-  const rows = first.changes.map((row) => {
-    const id = identifyRow(row);
+  const identifyBroken = ({ env, path, reason }: Effects['broken'][number]) =>
+    JSON.stringify([env, path, reason]);
+  const changes = mergeRows(first.changes, all.changes, identifyRow);
+  const broken = mergeRows(first.broken, all.broken, identifyBroken);
+  const room = first.more ? first.changes.length : LIMITS.diffChanges;
+  return {
+    ...all,
+    changes: changes.slice(0, room),
+    broken: broken.slice(0, LIMITS.diffChanges),
+    more: all.more || first.more,
+  };
+}
+
+/** A row that both lists have keeps the count from `all`, and names the minions from `first` first. */
+function mergeRows<R extends { minions: string[] }>(first: R[], all: R[], identify: (row: R) => string): R[] {
+  const others = new Map(all.map((row) => [identify(row), row]));
+  const rows = first.map((row) => {
+    const id = identify(row);
     const counted = others.get(id) ?? row;
     others.delete(id);
     return {
@@ -237,6 +252,5 @@ function withFirst(first: Effects, all: Effects): Effects {
       minions: [...new Set([...row.minions, ...counted.minions])].slice(0, MINIONS_NAMED),
     };
   });
-  const changes = [...rows, ...(first.more ? [] : others.values())].slice(0, LIMITS.diffChanges);
-  return { ...all, changes, more: all.more || first.more };
+  return [...rows, ...others.values()];
 }

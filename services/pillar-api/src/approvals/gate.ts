@@ -39,7 +39,8 @@ export function createGate(estate: DraftParts): Gate {
     author: Person,
     held: readonly ProtectionRecord[],
   ): Promise<never> {
-    const proposal = await propose(estate, { ...attempt.offer(), author, protections: held });
+    const { isForGit } = attempt.actor;
+    const proposal = await propose(estate, { ...attempt.offer(), author, protections: held, isForGit });
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     throw new Waiting(viewProposal(proposal));
   }

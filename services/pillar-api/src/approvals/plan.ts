@@ -12,7 +12,7 @@ import { asReviewed } from './emergencies.ts';
 import { type Facts, previewFacts } from './facts.ts';
 import { compareWithPresent, type Overtaken } from './outdated.ts';
 import { isApprover, isSamePerson, nameOf, type Person } from './people.ts';
-import { authorsOf, type Proposal } from './proposal.ts';
+import { authorsOf, type Proposal, refuseForGit } from './proposal.ts';
 import { storeReplayed } from './replay.ts';
 
 /** A protection that holds a proposal, and the people whose approvals count toward it. */
@@ -86,7 +86,8 @@ export async function planProposal(
   }
   const { outcome, facts } = previewed;
   const { effects, held, faults } = outcome;
-  const problem = faults.find(({ isRefused }) => isRefused)?.error ?? refuseUnreadable(facts);
+  const problem =
+    refuseForGit(proposal) ?? faults.find(({ isRefused }) => isRefused)?.error ?? refuseUnreadable(facts);
   const digest =
     proposal.since === undefined
       ? digestOf([text], effects, held)

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { EventType, ProposalState, ProposalView } from '@colonnade/contracts';
+import { ColonnadeError, type EventType, type ProposalState, type ProposalView } from '@colonnade/contracts';
 import type { OutboxDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { Bookkeeping } from '../estate/estate.ts';
 import { estateEvent } from '../estate/estate-events.ts';
@@ -24,8 +24,15 @@ export function authorsOf({ author, fileSecrets }: Proposal): Person[] {
   return [author, ...(fileSecrets?.suppliers ?? [])];
 }
 
-export function isWaiting({ state, ended }: Proposal): boolean {
-  return state === 'open' || (state === 'overridden' && ended === undefined);
+export function isWaiting({ state, ended, isForGit }: Proposal): boolean {
+  return state === 'open' ? !isForGit : state === 'overridden' && ended === undefined;
+}
+
+/** Applying a secret that is meant for the files would be drift, for which their own apply would be refused. */
+export function refuseForGit({ isForGit }: Proposal): ColonnadeError | undefined {
+  const why =
+    'this proposal only holds a secret for git; review the pull request with its !sealed line instead';
+  return isForGit ? new ColonnadeError('conflict', why) : undefined;
 }
 
 /**
@@ -46,7 +53,7 @@ export function putProposal(
     author: nameOf(author),
     by: event.by,
     reason,
-    protections: protections.map((one) => one.id),
+    protections: about.isForGit ? [] : protections.map((one) => one.id),
   };
   return { mutations: [mutation], events: [estateEvent(event.type, `/proposals/${id}`, data)] };
 }
@@ -107,6 +114,7 @@ export function viewProposal(proposal: Proposal): ProposalView {
     repository,
     commit,
     sealed: state === 'open' ? proposal.sealed : undefined,
+    for_git: proposal.isForGit,
     ended: ended && { by: ended.by, at: viewTime(ended.atMs), reason: ended.reason, how: ended.how },
     clock: proposal.tick,
   };

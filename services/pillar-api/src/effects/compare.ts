@@ -56,7 +56,10 @@ export type Trial = {
 export type Broken = { key: string; path: string; reason: string; isRunaway: boolean };
 /** The changes to one name, for minions that ask for `auto`, or for `auto` plus `env`. */
 export type Outcome = {
+  name: string;
   env: string | undefined;
+  /** Whether a reference is broken after the change. The rows then show placeholders for what is missing. */
+  fails: boolean;
   rows: readonly Row[];
   broken: readonly Broken[];
   trials: readonly Trial[];
@@ -186,11 +189,14 @@ export function createComparer({
     compare(groups: Groups, own?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
       const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own, grains));
       if (others.length === 0) return auto;
-      const shown = new Set(auto.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
-      const isNew = ({ key }: { key: string }) => !shown.has(key);
-      const added = others
-        .flat()
-        .map((one) => ({ ...one, rows: one.rows.filter(isNew), broken: one.broken.filter(isNew) }));
+      const keysOf = (some: readonly Outcome[]) =>
+        new Set(some.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
+      // A row that `auto` withholds doesn't stand for one that another environment delivers.
+      const [all, delivered] = [keysOf(auto), keysOf(auto.filter(({ fails }) => !fails))];
+      const added = others.flat().map((one) => {
+        const isNew = ({ key }: { key: string }) => !(one.fails ? all : delivered).has(key);
+        return { ...one, rows: one.rows.filter(isNew), broken: one.broken.filter(isNew) };
+      });
       return [...auto, ...added];
     },
     /**
@@ -229,12 +235,14 @@ function compareName(
       hasMarkers: mergings.some((one) => one.find(name)?.layers.some(({ isSecret }) => isSecret)),
     }),
   );
-  const hasNoValue = onlyBroken || fails;
-  return {
-    broken,
-    trials,
-    ...(hasNoValue ? { rows: [], more: false } : diffName(name, before.value, after.value, isExact)),
-  };
+  const found = { name, fails, broken, trials };
+  // Stored approvals cover a failing name only by its broken references.
+  if (onlyBroken || (fails && isExact)) return { ...found, rows: [], more: false };
+  if (!fails) return { ...found, ...diffName(name, before.value, after.value, isExact) };
+  // Show a failing name too, because the minion gets it without another review once the missing grain arrives.
+  const { rows, more } = diffName(name, ...both(mergings, (one) => one.suppose(name)));
+  const paths = new Set(broken.map(({ path }) => path));
+  return { ...found, rows: rows.filter(({ shown }) => shown.after !== null || !paths.has(shown.path)), more };
 }
 
 function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {

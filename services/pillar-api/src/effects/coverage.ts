@@ -2,6 +2,7 @@
 import type { Coverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
 import type { CollectionTree } from '@colonnade/merge';
 import { orderedText } from '@colonnade/value';
+import { countOmittedNames } from './tally.ts';
 
 type Row = Effects['changes'][number];
 export type CoverageOf = (row: Row) => Coverage;
@@ -98,6 +99,11 @@ export function viewOutcome(
     warnings,
   }: { coverageOf?: CoverageOf | undefined; warnings?: MergeWarning[] | undefined } = {},
 ): PlanOutcome | undefined {
-  if (effects === undefined || coverageOf === undefined) return undefined;
-  return { coverage: effects.changes.map(coverageOf), warnings: warnings?.length ? warnings : undefined };
+  if (effects === undefined) return undefined;
+  return {
+    // A change to a few minions has no coverage, because their names describe it.
+    coverage: effects.changes.map((row) => coverageOf?.(row) ?? {}),
+    warnings: warnings?.length ? warnings : undefined,
+    effects_more: countOmittedNames(effects) || undefined,
+  };
 }

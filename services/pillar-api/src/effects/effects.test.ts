@@ -26,6 +26,7 @@ import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { draftSchema } from '../estate/schema-form.ts';
+import { digestOf } from '../git/report.ts';
 import { compareMinions, type EffectParts } from '../pipeline/checks/effects.ts';
 import { verdictsOf } from '../pipeline/doors.ts';
 import { createSchemas } from '../schemas/schemas.ts';
@@ -346,6 +347,21 @@ test('reads no minions for a write that no reference or schema depends on', asyn
   assert.ok(!asked.includes('openView'));
 });
 
+test('a pillar whose grain is missing is shown with a placeholder, and leaves the digest as it was', async () => {
+  await using estate = await openEstate(
+    create('idle', 'sudoers', { users: ['ed'], site: ref('colonnade:grains:site') }),
+    create('idle', 'motd', 'hi'),
+  );
+  const effects = await estate.effects(join('d', ['idle']));
+  const sudoers = effects.changes.find(({ path }) => path === 'sudoers');
+  assert.deepEqual(toPlain(sudoers?.after ?? null), { users: ['ed'], site: `\${colonnade:grains:site}` });
+  assert.equal(effects.broken[0]?.path, 'sudoers:site');
+  const digestOfOnly = (path: string) =>
+    digestOf([], { ...effects, changes: effects.changes.filter((row) => row.path === path) }, []);
+  assert.equal(digestOf([], effects, []), digestOfOnly('motd'));
+  assert.notEqual(digestOf([], effects, []), digestOfOnly('none'));
+});
+
 test('the effects match the difference between full merges before and after the write', async () => {
   await using estate = await openEstate();
   const { store } = estate;
@@ -423,10 +439,11 @@ test('the effects match the difference between full merges before and after the 
         new Set(broken.filter(isOwn).map((row) => row.path)),
         pathsOf(now).difference(pathsOf(old)),
       );
-      const whole = NAMES.filter((called) => now.faults.every((fault) => fault.name !== called));
-      const rows = whole.flatMap(
+      // A reference that breaks is not listed again as a value that becomes null.
+      const breaking = pathsOf(now).difference(pathsOf(old));
+      const rows = NAMES.flatMap(
         (called) => diffName(called, old.values.get(called), now.values.get(called)).rows,
-      );
+      ).filter(({ shown }) => !breaking.has(shown.path));
       assert.deepEqual(
         new Set(changes.filter(isOwn).map((row) => [row.path, row.before, row.after])),
         new Set([
@@ -677,5 +694,5 @@ test('effects are described by the collections that they cover completely', asyn
   // One member of web overrides the value, so the effect does not cover web.
   assert.deepEqual(await coverage(create('base', 'port', 2)), [{ collections: [db], others: 2 }]);
   assert.deepEqual(await coverage(create('web', 'port', 2)), [{}]);
-  assert.equal(await coverage(create('a', 'motd', 1)), undefined);
+  assert.deepEqual(await coverage(create('a', 'motd', 1)), [{}]);
 });

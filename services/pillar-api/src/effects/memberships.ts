@@ -17,7 +17,8 @@ export function createMembershipComparer(trees: Both<CollectionTree>) {
         shown: { path: COLLECTIONS_KEY, [side]: id },
       }));
     const rows = [...rowsOf('before', had.difference(has)), ...rowsOf('after', has.difference(had))];
-    return rows.length === 0 ? [] : [{ env: undefined, rows, broken: [], trials: [], more: false }];
+    const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], trials: [] };
+    return rows.length === 0 ? [] : [{ ...outcome, fails: false, more: false }];
   };
   return (collections: Both<readonly string[]>): readonly Outcome[] => {
     const key = collections.join(';');

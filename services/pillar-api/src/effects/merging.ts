@@ -20,6 +20,8 @@ export type Merging = {
   find(name: string): LayeredKey | undefined;
   /** `value` is undefined if the minion does not get the name. */
   resolve(name: string, evenHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
+  /** Resolves a name with a placeholder for each missing grain. Other broken references become null. */
+  suppose(name: string): Resolution | undefined;
   /** Whether the merge has hit the error limit and stopped looking for more. */
   hasGivenUp(): boolean;
 };
@@ -27,6 +29,7 @@ export type Merging = {
 /** Facts stay as placeholders, so that otherwise identical minions compare equal. */
 const FACTS = { minion: factText('minion'), host: factText('host'), master: factText('master') };
 const MOST_FAULTS = 100;
+const NO_GRAINS: ValueObject = {};
 
 function factText(fact: string): string {
   return `\${colonnade:${fact}}`;
@@ -39,8 +42,11 @@ function factText(fact: string): string {
  */
 export function createMerger(convert?: Convert): (scopes: readonly Scope[], grains?: ValueObject) => Merging {
   const mergePlain = createPlainMerger();
-  return (scopes, own) => {
-    const grains = own ?? 'supposed';
+  const start = (
+    scopes: readonly Scope[],
+    grains: ValueObject = NO_GRAINS,
+    supposesGrains = grains === NO_GRAINS,
+  ): Merging => {
     const keys = new Map<string, LayeredKey | undefined>();
     const find = (name: string) => {
       if (!keys.has(name)) keys.set(name, layersOf(scopes, name, convert));
@@ -49,6 +55,7 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
     const resolver = createResolver(find, {
       facts: FACTS,
       grains,
+      supposesGrains,
       supposesGenerated: true,
       mostFaults: MOST_FAULTS,
     });
@@ -62,6 +69,8 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
     };
     return {
       find,
+      // A merge of its own, because one that has hit the error limit resolves every marker to null.
+      suppose: (name) => start(scopes, grains, true).resolve(name, false).value,
       hasGivenUp: () => resolver.faults.length >= MOST_FAULTS,
       resolve(name, evenHidden) {
         try {
@@ -77,6 +86,7 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
       },
     };
   };
+  return start;
 }
 
 export function layersOf(scopes: readonly Scope[], name: string, convert?: Convert): LayeredKey | undefined {

@@ -5,7 +5,22 @@ export const MINIONS_NAMED = 10;
 
 /** A minion as `master/id`, a new minion without memberships, or nobody. */
 type Who = { minion: string } | 'new' | 'nobody';
+type Row = Effects['changes'][number];
 type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
+
+// Released clients reject new fields in `Effects`, so these two facts are kept beside it.
+const withheld = new WeakSet<Row>();
+const omittedNames = new WeakMap<Effects, number>();
+
+/** Whether all minions of a row have a broken reference in its pillar, so that none would get the value yet. */
+export function isWithheld(row: Row): boolean {
+  return withheld.has(row);
+}
+
+/** Counts the pillar names that have more rows than `effects` lists. */
+export function countOmittedNames(effects: Effects): number {
+  return omittedNames.get(effects) ?? 0;
+}
 
 export type Tally = ReturnType<typeof createTally>;
 
@@ -14,9 +29,11 @@ export type Tally = ReturnType<typeof createTally>;
  * @param onOmitted called with the path of each row that does not fit
  */
 export function createTally(onOmitted?: (path: string) => void) {
-  const changes = new Map<string, Effects['changes'][number]>();
+  const changes = new Map<string, Row>();
   const broken = new Map<string, Effects['broken'][number]>();
   const misfits = new Map<string, Misfit>();
+  const delivered = new Set<Row>();
+  const cutNames = new Set<string>();
   let bytes = 0;
   let affected = 0;
   let more = false;
@@ -42,7 +59,7 @@ export function createTally(onOmitted?: (path: string) => void) {
       bytes += size;
     }
     if (who === 'new') row.new_minion = true;
-    if (typeof who === 'string') return;
+    if (typeof who === 'string') return row;
     row.count += 1;
     if (row.minions.length < MINIONS_NAMED) row.minions.push(who.minion);
     return row;
@@ -50,14 +67,18 @@ export function createTally(onOmitted?: (path: string) => void) {
 
   return {
     /** @param onCounted called with each changed row that the minion was counted in */
-    add(who: Who, outcomes: readonly Outcome[], onCounted?: (row: Effects['changes'][number]) => void): void {
+    add(who: Who, outcomes: readonly Outcome[], onCounted?: (row: Row) => void): void {
       let isAffected = false;
       for (const one of outcomes) {
         for (const { key, shown, bytes: size } of one.rows) {
           const row = count(changes, key, shown, size, one.env, who);
-          if (row !== undefined) onCounted?.(row);
+          if (row === undefined) cutNames.add(one.name);
+          else if (!one.fails) delivered.add(row);
+          if (row !== undefined && typeof who === 'object') onCounted?.(row);
         }
-        for (const { key, path, reason } of one.broken) count(broken, key, { path, reason }, 0, one.env, who);
+        for (const { key, path, reason } of one.broken)
+          if (!count(broken, key, { path, reason }, 0, one.env, who)) cutNames.add(one.name);
+        if (one.more) cutNames.add(one.name);
         more ||= one.more;
         isAffected ||= one.more || one.rows.length + one.broken.length > 0;
       }
@@ -72,7 +93,10 @@ export function createTally(onOmitted?: (path: string) => void) {
       const sorted = <T extends Counted>(rows: Map<string, T>) =>
         [...rows.values()].sort((a, b) => b.count - a.count);
       const unfit = misfits.size === 0 ? {} : { misfits: sorted(misfits) };
-      return { affected, changes: sorted(changes), broken: sorted(broken), ...unfit, more };
+      const effects = { affected, changes: sorted(changes), broken: sorted(broken), ...unfit, more };
+      for (const row of effects.changes) if (!delivered.has(row)) withheld.add(row);
+      omittedNames.set(effects, cutNames.size);
+      return effects;
     },
   };
 }

@@ -38,6 +38,8 @@ export type Actor = {
   /** The author to record in the history. */
   name: string;
   way: 'write' | 'propose' | 'emergency';
+  /** Whether the proposal only holds new secrets for a repository's files. */
+  isForGit?: boolean | undefined;
   force: boolean;
   /**
    * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.

@@ -36,6 +36,8 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
   /** For `apply`: identifies the plan and the state of the repository that it was made against. */
   planned?: string | undefined;
   fileSecrets?: FileSecrets | undefined;
+  /** Set if the proposal only holds its `sealed` secrets for a repository's files. */
+  isForGit?: boolean | undefined;
   renames?: readonly string[] | undefined;
   /**
    * The estate's tick when the proposal was made. Without it, approvals use the digest of releases before 0.4.0, which

@@ -66,6 +66,17 @@ export function changeRows({ kind, scope, name, before, after, hidden }: Compare
   ];
 }
 
+/**
+ * Returns the row that says where a pillar comes from. Released clients reject any other `op`, so the path names the move.
+ */
+export function moveRow(
+  { kind, scope, name = '', before }: Compared,
+  from: { scope: string; name: string },
+): ChangeRow {
+  const path = `${writeReference(name)} (moved from ${from.scope} ${writeReference(from.name)})`;
+  return { op: 'update', kind, scope, path, secret: holdsSecret(before) };
+}
+
 function holdsSecret(form: Value = null): boolean {
   return markersIn(form).some(({ tag }) => SECRET_TAGS.has(tag));
 }

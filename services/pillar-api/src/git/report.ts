@@ -9,9 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { objectOf, orderedText, type Value } from '@colonnade/value';
-import { writeReference } from '@colonnade/value/outline';
 import { fingerprintOf } from '../bulk/plan.ts';
-import { changeRows, opOf, showRows } from './change-rows.ts';
+import { isWithheld } from '../effects/tally.ts';
+import { changeRows, moveRow, opOf, showRows } from './change-rows.ts';
 import type { Comparison, Difference } from './comparison.ts';
 
 const PROBLEMS = 100;
@@ -60,11 +60,10 @@ function outcomeOf({ problems, secrets }: Comparison, more?: Partial<PlanOutcome
 function rowsOf(difference: Difference): ChangeRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
   const [{ kind }, scope] = [planned, nameScope(difference.scope)];
-  const rows = changeRows({ kind, scope, name: (pillar ?? schema)?.name, before, after, hidden });
+  const compared = { kind, scope, name: (pillar ?? schema)?.name, before, after, hidden };
+  const rows = changeRows(compared);
   if (movedFrom === undefined || stored === undefined || pillar === undefined) return rows;
-  // Released clients reject any other `op`, so the path names the move.
-  const path = `${writeReference(pillar.name)} (moved from ${nameScope(movedFrom)} ${writeReference(stored.name)})`;
-  return [{ op: 'update', kind, scope, path, secret: stored.isSecret }, ...rows];
+  return [moveRow(compared, { scope: nameScope(movedFrom), name: stored.name }), ...rows];
 }
 
 /**
@@ -76,8 +75,8 @@ export function digestOf(
   effects: Effects | undefined,
   held: readonly ProtectionRecord[],
 ): string {
-  // Leave out the rows of memberships, so that a digest from 0.4.0 still confirms the same plan.
-  const ofValues = (effects?.changes ?? []).filter(({ path }) => path !== COLLECTIONS_KEY);
+  // Leave out the rows that 0.4.0 didn't have, so that its digest still confirms the same plan.
+  const ofValues = (effects?.changes ?? []).filter((row) => row.path !== COLLECTIONS_KEY && !isWithheld(row));
   const rows = ofValues.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });
     return orderedText(objectOf(fields.filter((field): field is [string, Value] => field[1] !== undefined)));

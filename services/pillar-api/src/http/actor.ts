@@ -13,6 +13,7 @@ export function readActor(operation: Operation, query: unknown, principal: Princ
   return {
     name: principal.sub,
     way,
+    isForGit: way === 'propose' && (query as { propose: string }).propose === 'git',
     force: asksForce({ query }),
     request: { principal, call, isReviewable },
   };
@@ -28,7 +29,9 @@ export function asksForce({ query }: { query: unknown }): boolean {
 
 function readWay(query: unknown): Actor['way'] {
   const fields = query as Record<string, unknown>;
-  const [way, other] = (['propose', 'emergency'] as const).filter((field) => fields[field] === 'true');
+  const [way, other] = (['propose', 'emergency'] as const).filter(
+    (field) => (fields[field] ?? 'false') !== 'false',
+  );
   if (way === undefined) return 'write';
   const refuse = (why: string) => new ColonnadeError('unprocessable', `${way}: ${why}`, { field: way });
   if (other !== undefined) throw refuse(`cannot be combined with ${other}`);
