@@ -15,6 +15,7 @@ export type { RepositoryDraft } from './mutations/reviews.ts';
 export type { SchemaDraft } from './mutations/schemas.ts';
 export type { TaskCopy, TaskDraft } from './mutations/tasks.ts';
 export type { Expect, PillarDraft } from './mutations/tx.ts';
+export { wholeRecord } from './mutations/whole-record.ts';
 export { type EstatePlace, openEstateReader, openEstateStore, parsePlace } from './place.ts';
 export type * from './port.ts';
 export * from './port-bulk.ts';

@@ -40,6 +40,7 @@ export function selectValue(table: string): string {
 }
 
 /** Selects a column that older files may lack, with the same fallback as `selectValue`. */
-export function selectAdded(table: string, column: string): string {
-  return `(SELECT (SELECT ${column} FROM main.${table} o WHERE o.id = ${table}.id) FROM (SELECT NULL AS ${column}))`;
+export function selectAdded(table: string, column: string, key: readonly string[]): string {
+  const isSameRow = key.map((one) => `o.${one} = ${table}.${one}`).join(' AND ');
+  return `(SELECT (SELECT ${column} FROM main.${table} o WHERE ${isSameRow}) FROM (SELECT NULL AS ${column}))`;
 }

@@ -1,5 +1,5 @@
 import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
-import { namedCollections } from '@colonnade/estate-store';
+import { namedCollections, wholeRecord } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { collectionEvent, inventoryEvent } from '../estate/estate-events.ts';
 import { refuse } from '../estate/refuse.ts';
@@ -35,7 +35,7 @@ export async function planCollection(
   if (parent !== undefined && owner !== parent.owner)
     throw refuse('owner', 'a child collection must have the same owner as its parent');
   if (found !== undefined && found.owner !== owner) throw refuse('owner', 'cannot be changed by an import');
-  const record = { id, name, parentId, owner };
+  const record = wholeRecord('collection.put', { id, name, parentId, owner });
   const rule = asked.rule === undefined ? (found?.rule ?? null) : ruleText(asked.rule);
   const isRuled = rule !== (found?.rule ?? null);
   const planned = {
@@ -68,13 +68,13 @@ export async function planMaster({ principal, lookup }: Planning, asked: Of<'mas
   const found = await lookup.getMaster(id);
   const envs = asked.envs ?? found?.envs ?? [];
   const onUnknownMinion = asked.on_unknown_minion ?? found?.onUnknownMinion ?? 'register';
-  const record = {
+  const record = wholeRecord('master.put', {
     id,
     envs,
     onUnknownMinion,
     ...serveField(asked.serve ?? found?.serve),
     tokenIds: found?.tokenIds ?? [],
-  };
+  });
   const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
     envs: [...of.envs],
     on_unknown_minion: of.onUnknownMinion,
@@ -99,7 +99,8 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
     if ((await lookup.getCollection(collection)) !== undefined) continue;
     throw refuse(`collections.${index}`, 'no such collection');
   }
-  const record = { master, id, collections, registeredBy: found?.registeredBy ?? principal.sub };
+  const registeredBy = found?.registeredBy ?? principal.sub;
+  const record = wholeRecord('minion.put', { master, id, collections, registeredBy });
   const view = (of: { collections: readonly string[] }) => ({ collections: [...of.collections] });
   const planned = {
     kind: 'minion',

@@ -5,7 +5,7 @@ import {
   type SchemaRequirements,
   schemaIdOf,
 } from '@colonnade/contracts';
-import type { SchemaDraft } from '@colonnade/estate-store';
+import { type SchemaDraft, wholeRecord } from '@colonnade/estate-store';
 import { objectOf, orderedText, parseValue, type Value } from '@colonnade/value';
 import { findUnknownKeyword } from '../schemas/keywords.ts';
 
@@ -24,7 +24,8 @@ export function draftSchema(
     });
   }
   const { collectionId, name } = place;
-  return { id: schemaIdOf(place), collectionId, name, isRequired: required, document: orderedText(schema) };
+  const [id, document] = [schemaIdOf(place), orderedText(schema)];
+  return wholeRecord('schema.put', { id, collectionId, name, isRequired: required, document });
 }
 
 export function demandsOf({ isRequired, document }: SchemaDraft): { required: boolean; schema: Value } {

@@ -1,5 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
-import type { CollectionRecord, EstateStore } from '@colonnade/estate-store';
+import { type CollectionRecord, type EstateStore, wholeRecord } from '@colonnade/estate-store';
 import { planCollection } from '../bulk/plan-fleet.ts';
 import { PLANNED, requireEstatePermission } from '../bulk/planned.ts';
 import { everyRow } from '../estate/estate.ts';
@@ -62,7 +62,7 @@ export async function compareCollections(
 
 function recordOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
   const ruled = rule === undefined ? {} : { rule: ruleText(rule) };
-  return { id, name, parentId: parent, owner, tick: PLANNED, ...ruled };
+  return wholeRecord('collection.put', { id, name, parentId: parent, owner, tick: PLANNED, ...ruled });
 }
 
 function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void {

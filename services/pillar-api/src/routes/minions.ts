@@ -1,5 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Clock, type MinionFilter, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import {
+  type Clock,
+  type MinionFilter,
+  type MinionRecord,
+  namedCollections,
+  wholeRecord,
+} from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -58,7 +64,8 @@ export function minionRoutes(parts: Parts): readonly Route[] {
         const warned = isNew ? await warnIfUnplaced(estate.store, placed) : {};
         // Saving such a minion unchanged confirms that it needs no other collections, so the caller becomes its registrar.
         const confirms = before && warned.warnings !== undefined && named.join() === body.collections.join();
-        const record = { ...placed, registeredBy: !before || confirms ? principal.sub : before.registeredBy };
+        const registeredBy = !before || confirms ? principal.sub : before.registeredBy;
+        const record = wholeRecord('minion.put', { ...placed, registeredBy });
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
         const { clock } = await estate.submit({ door: 'membership', actor, mutations });
         const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;

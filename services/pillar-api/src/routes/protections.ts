@@ -1,5 +1,5 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
-import type { ProtectionDraft, ProtectionRecord } from '@colonnade/estate-store';
+import { type ProtectionDraft, type ProtectionRecord, wholeRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { notesOnProtection } from '../approvals/notes.ts';
 import { isLive } from '../auth/api-token.ts';
@@ -68,7 +68,7 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
     throw new ColonnadeError('unprocessable', 'approvals: cannot exceed the number of approvers', {
       field: 'approvals',
     });
-  return {
+  return wholeRecord('protection.put', {
     id,
     ...(collection === null ? {} : { collection }),
     approvers,
@@ -77,7 +77,7 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
     trusted: distinct(body.trusted),
     onCall: distinct(body.on_call),
     tokens: distinct(body.tokens),
-  };
+  });
 }
 
 /**

@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { EstateStore, Mutation, Records } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import * as h from './harness.ts';
+
+type Bookkeeping = 'proposals' | 'proposed' | 'former' | 'notes' | 'minion_states' | 'reports';
+/** The ticks are left out, because they depend on the order of the writes. */
+type Tick = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
+export type FullRecords = { [T in Exclude<keyof Records, Bookkeeping>]: Required<Omit<Records[T], Tick>> };
+
+const written = { createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS };
+const identity = { kind: 'person', issuer: 'https://id.example', subject: 'ada' } as const;
+const start = { seq: 0, atMs: 0 };
+
+/** One record of each kind with every field set, and none to its default. A new field must be added here to compile. */
+export const FULL: FullRecords = {
+  collections: {
+    id: 'web',
+    name: 'Web',
+    parentId: 'top',
+    owner: 'ada',
+    rule: '{"field":"hostname","op":"exists"}',
+  },
+  masters: { id: 'east', envs: ['test'], tokenIds: ['jti'], onUnknownMinion: 'refuse', serve: 'generation' },
+  minions: { master: 'east', id: 'web-1', collections: ['web', 'top'], byRule: ['web'], registeredBy: 'ada' },
+  inventories: {
+    master: 'east',
+    id: 'web-1',
+    facts: fromPlain({ hostname: 'web-1' }),
+    receivedBy: 'ada',
+    receivedAtMs: h.NOW_MS,
+    accepted: true,
+  },
+  templates: { id: 'deploy', name: 'Deploy', schema: fromPlain({ type: 'object' }), ...written },
+  tasks: {
+    id: 'deploy-1',
+    templateId: 'deploy',
+    state: 'failed',
+    minions: [{ master: 'east', id: 'web-1' }],
+    collections: ['web'],
+    expiresAtMs: 4_000_000_001_000,
+    endedAtMs: 4_000_000_000_000,
+    delivery: `{"permit":"${'a'.repeat(64)}"}`,
+    ...written,
+  },
+  services: {
+    id: 'shop',
+    types: fromPlain([{ type: 'order.placed' }]),
+    enrolmentIds: ['sid'],
+    subscription: JSON.stringify({
+      id: 'sub',
+      wants: { events: ['pillar.created'] },
+      start: { EVENTS: start },
+    }),
+  },
+  schemas: {
+    id: 'collection:web:port',
+    collectionId: 'web',
+    name: 'port',
+    isRequired: true,
+    document: '{"type":"integer"}',
+    updatedBy: 'ada',
+    updatedAtMs: h.NOW_MS,
+  },
+  tokens: {
+    id: 'token',
+    hash: 'ab',
+    sub: 'ada',
+    roles: ['viewer'],
+    scopedRoles: [{ role: 'editor', collections: ['web'] }],
+    inventoriesOf: 'east',
+    createdAtMs: 1,
+    expiresAtMs: 3,
+    lastUsedAtMs: 2,
+    identity,
+    madeBy: identity,
+    parentId: 'parent',
+    makers: '[]',
+  },
+  repositories: {
+    id: 'main',
+    owner: 'ada',
+    owns: [{ kind: 'all' }],
+    trusts: [{ ci: 'github', may: 'plan', allow: [] }],
+    appliedCommit: 'a'.repeat(40),
+    comparedTick: 1,
+  },
+  protections: {
+    id: 'prod',
+    collection: 'empty',
+    approvers: ['ann', 'bob'],
+    approvals: 2,
+    via: 'main',
+    trusted: ['ci'],
+    onCall: ['bob'],
+    tokens: ['token'],
+  },
+};
+
+/** Leaves out the protection, which would hold later changes. */
+export async function writeFullRecords(store: EstateStore): Promise<void> {
+  const expect = 'absent';
+  const { byRule, ...minion } = FULL.minions;
+  const { rule, ...collection } = FULL.collections;
+  const { appliedCommit: commit, comparedTick, ...repository } = FULL.repositories;
+  const root = (id: string) => ({ id, name: id, parentId: undefined, owner: 'ada' });
+  const mutations: Mutation[] = [
+    { kind: 'reviews.switch', isOn: true },
+    { kind: 'collection.put', expect, record: root('top') },
+    { kind: 'collection.put', expect, record: root('empty') },
+    { kind: 'collection.put', expect, record: collection, rule },
+    { kind: 'master.put', expect, record: FULL.masters },
+    { kind: 'minion.put', expect, record: { ...minion, collections: ['top'] }, byRule },
+    { kind: 'inventory.put', expect, record: FULL.inventories },
+    { kind: 'template.put', expect, record: FULL.templates },
+    { kind: 'task.copy', record: FULL.tasks },
+    { kind: 'service.put', expect, record: FULL.services },
+    h.createPillar('port', { value: 80n }),
+    { kind: 'schema.put', expect, record: FULL.schemas },
+    { kind: 'token.put', expect, record: FULL.tokens },
+    { kind: 'repository.put', expect, record: repository },
+  ];
+  let tick = 0;
+  for (const mutation of mutations) tick = await h.writeTick(store, mutation);
+  await h.writeTick(store, { kind: 'repository.applied', id: 'main', expect: tick, commit, comparedTick });
+}
+
+/** Reads the fields that `FULL` has. Those of a missing record are undefined. */
+export async function readFullRecords(store: EstateStore): Promise<FullRecords> {
+  const found: { [T in keyof FullRecords]: object | undefined } = {
+    collections: await store.getCollection('web'),
+    masters: await store.getMaster('east'),
+    minions: await store.getMinion('east', 'web-1'),
+    inventories: await store.getInventory('east', 'web-1'),
+    templates: await store.getTemplate('deploy'),
+    tasks: await store.getTask('deploy-1'),
+    services: await store.getService('shop'),
+    schemas: await store.getSchema(FULL.schemas.id),
+    tokens: (await store.listTokens()).find(({ id }) => id === 'token'),
+    repositories: await store.getRepository('main'),
+    protections: await store.getProtection('prod'),
+  };
+  const tables = Object.entries(found).map(([table, record = {}]) => {
+    const names = Object.keys(FULL[table as keyof FullRecords]);
+    return [table, Object.fromEntries(names.map((name) => [name, Reflect.get(record, name)]))];
+  });
+  return Object.fromEntries(tables);
+}
+
+export function testFields(create: h.CreateHarness): void {
+  test('keeps every field of every record, even when another part of it is rewritten', async () => {
+    await h.withStore(create, async (store) => {
+      await writeFullRecords(store);
+      await h.writeTick(store, { kind: 'protection.put', expect: 'absent', record: FULL.protections });
+      assert.deepEqual(await readFullRecords(store), FULL);
+      const { rule, ...collection } = FULL.collections;
+      const { id, owner, owns, trusts } = FULL.repositories;
+      const { name, schema } = FULL.templates;
+      const expect = undefined;
+      const rewrites: Mutation[] = [
+        { kind: 'collection.rule', id: 'web', expect, rule },
+        { kind: 'collection.put', expect, record: collection },
+        { kind: 'minion.ruled', expect, master: 'east', id: 'web-1', collections: ['web'] },
+        { kind: 'template.put', expect, record: { id: 'deploy', name, schema } },
+        { kind: 'repository.put', expect, record: { id, owner, owns, trusts } },
+      ];
+      await store.write(h.batch(rewrites));
+      assert.deepEqual(await readFullRecords(store), FULL);
+    });
+  });
+}
