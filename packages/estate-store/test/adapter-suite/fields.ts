@@ -165,7 +165,7 @@ export function testFields(create: h.CreateHarness): void {
         { kind: 'template.put', expect, record: { id: 'deploy', name, schema } },
         { kind: 'repository.put', expect, record: { id, owner, owns, trusts } },
       ];
-      await store.write(h.batch(rewrites));
+      for (const rewrite of rewrites) await h.writeTick(store, rewrite);
       assert.deepEqual(await readFullRecords(store), FULL);
     });
   });

@@ -1,0 +1,114 @@
+// A field that is added to a record must survive the writers that rebuild it, or be listed here as left behind.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { openSqliteStore } from '@colonnade/estate-store';
+import {
+  FULL,
+  type FullRecords,
+  readFullRecords,
+  writeFullRecords,
+} from '../../../packages/estate-store/test/adapter-suite/fields.ts';
+import { ANY, ok, type User } from './reviewers.ts';
+import { startWorld } from './support.ts';
+
+type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };
+
+const STAMPS = ['createdBy', 'updatedBy', 'createdAtMs', 'updatedAtMs'] as const;
+/** The kinds of records that an export has, each with the fields that it leaves behind. */
+const NOT_EXPORTED: Fields = {
+  collections: [],
+  masters: ['tokenIds'],
+  minions: ['registeredBy'],
+  inventories: ['receivedBy', 'receivedAtMs'],
+  templates: STAMPS,
+  tasks: STAMPS,
+  // A subscription is exported, but importing it needs an exchange, which this test doesn't start.
+  services: ['enrolmentIds', 'subscription'],
+  schemas: ['updatedBy', 'updatedAtMs'],
+};
+/** The same for a repository's files. */
+const NOT_PULLED: Fields = {
+  collections: ['owner'],
+  minions: ['registeredBy'],
+  schemas: ['updatedBy', 'updatedAtMs'],
+};
+
+const world = await startWorld();
+const stack = new AsyncDisposableStack();
+stack.use(world);
+after(() => stack.disposeAsync());
+
+const source = { url: world.api.url, token: world.adminToken };
+const store = stack.use(await openSqliteStore({ path: world.storePath }));
+await writeFullRecords(store);
+
+async function startEmpty(name: string) {
+  const file = path.join(world.dir, `${name}.sqlite`);
+  const { url } = await world.startApi({ STORE_PATH: file });
+  const opened = stack.use(await openSqliteStore({ path: file }));
+  await opened.write({ by: 'ada', atMs: 0, mutations: [{ kind: 'reviews.switch', isOn: true }], events: [] });
+  return { user: { url, token: world.adminToken }, store: opened };
+}
+
+async function transfer({ url, token }: User, route: string, body?: string): Promise<string> {
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' };
+  const response = await fetch(new URL(route, url), { headers, ...(body && { method: 'POST', body }) });
+  const text = await response.text();
+  assert.equal(response.status, 200, text);
+  return text;
+}
+
+function assertKept(found: FullRecords, leftBehind: Fields): void {
+  for (const [table, names] of Object.entries(leftBehind) as [keyof FullRecords, readonly string[]][]) {
+    const kept = (record: object) => Object.entries(record).filter(([name]) => !names.includes(name));
+    assert.deepEqual(kept(found[table]), kept(FULL[table]), table);
+  }
+}
+
+test('an export and an import keep every field', async () => {
+  const empty = await startEmpty('imported');
+  const exported = await transfer(source, '/export?format=json');
+  const subscription = '"subscription":{"events":["pillar.created"]},';
+  assert.ok(exported.includes(subscription));
+  await transfer(empty.user, '/import?format=json', exported.replace(subscription, ''));
+  assertKept(await readFullRecords(empty.store), NOT_EXPORTED);
+});
+
+test('a pull and an apply keep every field', async () => {
+  const empty = await startEmpty('applied');
+  await ok(empty.user, 'POST /masters', { id: 'east' });
+  await ok(empty.user, 'POST /inventories', { master: 'east', minion_id: 'web-1', hostname: 'web-1' });
+  await ok(empty.user, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
+  const [, ...records] = (await transfer(source, '/estate-files')).trim().split('\n');
+  const [pulled = ''] = (await transfer(empty.user, '/estate-files')).split('\n');
+  const { seen } = JSON.parse(pulled);
+  const head = { kind: 'head', records: records.length, seen, repository: 'main', commit: 'b'.repeat(40) };
+  await transfer(empty.user, '/estate-files/apply', [JSON.stringify(head), ...records].join('\n'));
+  assertKept(await readFullRecords(empty.store), NOT_PULLED);
+});
+
+test('changing one field by an import, and back by a request, keeps the others', async () => {
+  const changes = [
+    { kind: 'collection', id: 'web', name: 'Other', parent_id: 'top' },
+    { kind: 'master', id: 'east', envs: [] },
+    { kind: 'minion', master: 'east', id: 'web-1', collections: [] },
+    { kind: 'service', id: 'shop', types: [] },
+    { kind: 'template', id: 'deploy', name: 'Other', schema: { type: 'object' } },
+  ];
+  await transfer(source, '/import?format=json', changes.map((one) => JSON.stringify(one)).join('\n'));
+  await ok(source, 'PATCH /collections/web', { name: 'Web' }, ANY);
+  await ok(source, 'PUT /masters/east', { envs: ['test'], on_unknown_minion: 'refuse' }, ANY);
+  await ok(source, 'PUT /masters/east/minions/web-1', { collections: ['top'] }, ANY);
+  await ok(source, 'PUT /services/shop', { types: [{ type: 'order.placed' }] }, ANY);
+  await ok(source, 'PUT /tasks/templates/deploy', { name: 'Deploy', schema: { type: 'object' } }, ANY);
+  await ok(source, 'PUT /repositories/main', { owns: [{ kind: 'all' }] }, ANY);
+  assertKept(await readFullRecords(store), {
+    collections: [],
+    masters: [],
+    minions: [],
+    services: [],
+    repositories: [],
+    templates: ['updatedBy', 'updatedAtMs'],
+  });
+});
