@@ -1,31 +1,60 @@
-import { DOORS } from '../../services/pillar-api/src/pipeline/doors.ts';
+import { CHECKS } from '../../services/pillar-api/src/pipeline/checks/list.ts';
+import { DOORS, type DoorRules } from '../../services/pillar-api/src/pipeline/doors.ts';
 import { page, table } from './markdown.ts';
 
-const WORDS = { refuse: 'refused', report: 'allowed', skip: 'not checked' } as const;
+const WORDS = { refuse: 'refused', warn: 'a warning', report: 'allowed', skip: 'not checked' } as const;
+const COLUMNS = ['references', 'schemas', 'certificates'];
+
+type Trait = Exclude<keyof DoorRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
+const TRAITS: Readonly<Record<Trait | NonNullable<DoorRules['saltNames']>, string>> = {
+  waivesNothing: '`--force` and `--emergency` waive no check',
+  all: 'any change to a pillar that controls Salt needs its own permission',
+  written: 'writing a pillar that controls Salt needs its own permission',
+  reservesPolicyNames: "a pillar that takes a policy's name must be a valid policy",
+  passesHarmless: 'protections hold it only if it changes a membership or a referenced grain',
+  announcesMembersFirst:
+    'the events of rule-based members come before those of deleted collections and pillars',
+};
 
 const PROTECTED: Readonly<Record<string, string>> = {
   task: 'to live tasks, and to the defaults of users who are trusted with tasks',
   settings:
     'only to a protection and its `--via` repository. Purging waits until emergency changes to the pillar are acknowledged',
-  automatic: 'no',
 };
 
+function findsOf(name: string): string {
+  const check = CHECKS.find((one) => one.name === name);
+  if (check === undefined) throw new Error(`doors.ts makes an exception for ${name}, which is not a check`);
+  return check.finds;
+}
+
+/** Describes what the columns don't show. */
+function describeRest({ except = {}, saltNames, ...traits }: DoorRules): string[] {
+  const others = Object.entries(except).filter(([name]) => !COLUMNS.includes(name));
+  return [
+    ...others.map(([name, verdict = 'refuse']) => `${findsOf(name)} is ${WORDS[verdict]}`),
+    ...Object.entries(TRAITS).flatMap(([trait, text]) =>
+      trait in traits || trait === saltNames ? text : [],
+    ),
+  ];
+}
+
 export function checksPage(): string {
-  const rows = Object.entries(DOORS).map(([door, { changes, references, schemas, certificates }]) => [
-    changes,
-    ...[references, schemas, certificates].map((verdict) => WORDS[verdict]),
-    PROTECTED[door] ?? 'yes',
+  const rows = Object.entries(DOORS).map(([door, rules]) => [
+    rules.changes,
+    ...COLUMNS.map((name) => WORDS[rules.except?.[name] ?? 'refuse']),
+    PROTECTED[door] ?? (rules.isAutomatic ? 'no' : 'yes'),
+    describeRest(rules).join('; '),
   ]);
   return page(
     'Which changes are checked',
-    'Every change goes through the same checks, whichever command makes it. This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), or request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions. Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
-    table(
-      ['change', 'broken reference', 'broken schema', 'certificate that the CA refuses', 'protections apply'],
-      rows,
-    ),
+    'Every change goes through the same checks, whichever command makes it. In this order, they look for:',
+    CHECKS.map(({ finds }, at) => `${at + 1}. ${finds}`).join('\n'),
+    'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), or request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions. Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
+    table(['change', ...COLUMNS.map(findsOf), 'protections apply', 'other differences'], rows),
     "No change can give a minion outside a protection [a protected minion's certificate name](../pillars/generated.md#certificates).",
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an exported estate even if it already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',
-    'Every command also refuses invalid merge options, invalid policies, and more than [1,000 recipes](limits.md) with `per: minion` for one minion. Only an import can exceed that limit, with a warning. In addition, [putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).',
+    'A minion can have at most [1,000 recipes](limits.md) with `per: minion`. [Putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).',
   );
 }

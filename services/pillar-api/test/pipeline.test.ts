@@ -6,8 +6,8 @@ import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embe
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { auditedChange } from '../src/bulk/report.ts';
-import type { Check, Door } from '../src/estate/pipeline-types.ts';
-import { DOORS } from '../src/pipeline/doors.ts';
+import type { Door } from '../src/estate/pipeline-types.ts';
+import { refuses } from '../src/pipeline/doors.ts';
 import { serveHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,
@@ -592,7 +592,7 @@ describe('records are validated at every entry point', () => {
 
 describe('the table of entry points matches what the API rejects', () => {
   /** For each check, a pillar that is invalid for any minion that gets it, and the expected error. */
-  const FAULTS: Record<Check, { outline: unknown; refusal: RegExp }> = {
+  const FAULTS: Record<string, { outline: unknown; refusal: RegExp }> = {
     references: { outline: { '!ref': 'nowhere' }, refusal: /would break references/u },
     schemas: { outline: 'text', refusal: /must be integer/u },
     certificates: {
@@ -656,10 +656,7 @@ describe('the table of entry points matches what the API rejects', () => {
         if (check === 'schemas')
           ok(await send('PUT', url, { schema: { type: 'integer' } }, world.admin, NEW));
         const { detail = 'accepted' } = await way({ id, outline });
-        assert.match(
-          String(detail),
-          DOORS[door as Door][check as Check] === 'refuse' ? refusal : /^accepted$/u,
-        );
+        assert.match(String(detail), refuses(door as Door, check) ? refusal : /^accepted$/u);
       });
     }
   }

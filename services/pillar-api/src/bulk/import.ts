@@ -92,12 +92,8 @@ export async function importEstate(
     if (reporting.refused > 0) return compareOnly();
     const change = { door: 'import', actor, mutations, bulk: { audited: [] }, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
-    for (const fault of outcome.faults) {
-      if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
-      else if (fault.check === 'recipes')
-        reporting.warn([{ line: 1, detail: fault.detail, isOfSecret: false }]);
-    }
-    if (dryRun) reporting.warn(await mergeWarnings.find(estate, change, outcome));
+    for (const fault of outcome.faults) if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
+    reporting.warn(await mergeWarnings.find(estate, change, outcome));
     if (dryRun)
       return {
         ...compareOnly(),
@@ -133,7 +129,7 @@ function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange
 async function* plan(
   { store, checkPillar }: Estate,
   checks: Pick<Parts, 'schemas' | 'subscriptions'>,
-  { stream, format, principal, dryRun, replaceSecrets }: ImportAsk,
+  { stream, format, principal, actor, dryRun, replaceSecrets }: ImportAsk,
   { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
 ): AsyncGenerator<Step> {
   const lookup = createLookup(store);
@@ -145,17 +141,18 @@ async function* plan(
     if (!dryRun) throw atLine(line, thrown);
     refuse(line, thrown);
   };
+  let line = 1;
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((read) => ('record' in read ? [read.record] : []));
       const ahead = await readAhead(store, lookup, records, principal.sub);
-      const check = (pillar: PillarChange) =>
-        checkPillar({ door: 'import', principal, estate: ahead }, pillar);
+      const asked = { door: 'import', actor, principal, findPillar: ahead.findPillar } as const;
+      const check = async (pillar: PillarChange) =>
+        warn((await checkPillar(asked, pillar)).map(({ detail }) => ({ line, detail, isOfSecret: false })));
       const planning = { principal, store: ahead, lookup, checkPillar: check, ...checks, replaceSecrets };
       for (const read of group) yield { read, planning };
     }
   }
-  let line = 1;
   for await (const { read, planning } of readAll()) {
     ({ line } = read);
     try {

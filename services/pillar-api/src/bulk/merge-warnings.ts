@@ -34,9 +34,12 @@ export function createMergeWarnings(showsEffects: boolean) {
       lines.set(key, line);
       mutations.push(mutation);
     },
+    /** Returns the outcome's warnings too, each at the line of its pillar. */
     async find(estate: Estate, change: Change, outcome: Outcome): Promise<Warning[]> {
-      const compared = showsEffects ? outcome : await compare(estate, change);
-      return (compared?.warnings ?? []).map(({ pillarenv, name, detail }) => ({
+      const compared = showsEffects ? undefined : await compare(estate, change);
+      const all = [...outcome.warnings, ...(compared?.warnings ?? [])];
+      const distinct = new Map(all.map((one) => [`${one.pillarenv} ${one.name} ${one.detail}`, one]));
+      return [...distinct.values()].map(({ pillarenv, name, detail }) => ({
         line: lines.get(`${pillarenv} ${name}`) ?? 1,
         detail,
         isOfSecret: false,

@@ -2,6 +2,7 @@ import type { Changed } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import type { Door, Offered } from '../estate/pipeline-types.ts';
+import { refuses } from '../pipeline/doors.ts';
 import { createImportEvents } from './import-events.ts';
 import type { Planned } from './planned.ts';
 import { auditedChange } from './report.ts';
@@ -34,7 +35,7 @@ export function createOffer(importId: string) {
     },
     read: (door: Door): Offered => ({
       // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
-      content: { mutations, events: events.drafts(), staged, door, isForced: door === 'import' },
+      content: { mutations, events: events.drafts(), staged, door, isForced: !refuses(door, 'references') },
       more,
     }),
   };

@@ -27,7 +27,9 @@ import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { digestOf } from '../git/report.ts';
-import { compareMinions, type EffectParts } from '../pipeline/checks/effects.ts';
+import type { CheckParts, Subject } from '../pipeline/checks/check.ts';
+import * as checks from '../pipeline/checks/effects.ts';
+import { compareMinions, type EffectParts } from '../pipeline/compare.ts';
 import { verdictsOf } from '../pipeline/doors.ts';
 import { createSchemas } from '../schemas/schemas.ts';
 import { type CoverageOf, viewOutcome } from './coverage.ts';
@@ -97,8 +99,11 @@ function createWriteCheck(
   const read = async () => ({ incarnation: '', tick: 0 });
   const clock = { read, recall: read, note() {} };
   return async (mutations: Mutation[]) => {
-    const { faults } = await compareMinions({ store, references, schemas, clock }, { mutations }, verdicts);
-    for (const { isRefused, error } of faults) if (isRefused) throw error;
+    const { effects } = await compareMinions({ store, references, schemas, clock }, { mutations }, verdicts);
+    for (const { name, run } of [checks.references, checks.schemas]) {
+      const [found] = await run({} as CheckParts, { actor: {}, effects } as Subject);
+      if (found !== undefined && verdicts[name] === 'refuse') throw found.error;
+    }
   };
 }
 

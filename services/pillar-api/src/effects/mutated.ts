@@ -167,7 +167,7 @@ export function mutateMinions(
   return changed;
 }
 
-function minionAfter(mutation: Mutation, before: Minion | undefined): Minion | undefined {
+export function minionAfter(mutation: Mutation, before: Minion | undefined): Minion | undefined {
   if (mutation.kind === 'minion.put') {
     const { master, id, collections } = mutation.record;
     return { master, id, ...joinMemberships(collections, mutation.byRule ?? before?.byRule ?? []) };

@@ -9,11 +9,10 @@ import {
   AUDIT_REASON,
   AUDIT_RESTORED,
   AUDIT_RESULT,
-  EVENT_DATA,
   type Operation,
   parseEnv,
 } from '@colonnade/contracts';
-import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
+import type { PillarChange, RecordChange } from './pipeline-types.ts';
 import { currentNote } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
@@ -23,8 +22,6 @@ const collected = new AsyncLocalStorage<Changed[]>();
 const INHERITED = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
 
 type Place = { pillarenv: string; name: string };
-
-const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };
 
 /** The audit resource of each kind of record, other than a pillar, that a proposal can write. */
 const RESOURCES: Readonly<Record<string, string>> = {
@@ -63,44 +60,32 @@ export function noteChange(change: Changed): void {
     ?.push({ ...change, annotations: { ...Object.fromEntries(inherited), ...change.annotations } });
 }
 
-/** Audits the pillars named in the events of a stored write. */
-export function notePillars(events: readonly OutboxDraft[], mutations: readonly Mutation[]): void {
-  const restored = new Set(mutations.flatMap((one) => (one.kind === 'pillar.restore' ? one.record.pid : [])));
-  for (const { type, data } of events) {
-    if (!type.startsWith('pillar.')) continue;
-    const {
-      pid,
-      name,
-      tgt_type: tgtType,
-      tgt_id: tgtId,
-      pillarenv,
-    } = EVENT_DATA['pillar.updated'].parse(data);
-    const isMove = type === 'pillar.moved' || type === 'pillar.renamed';
-    const move = isMove && moveNotes(EVENT_DATA['pillar.moved'].parse(data).from, { pillarenv, name });
-    noteChange({
-      verb: VERBS[type] ?? 'update',
-      objectRef: pillarRef({ pid, name, tgtType, tgtId }),
-      annotations: { ...scopeNote(pillarenv).annotations, ...move, ...(restored.has(pid) && RESTORE_NOTE) },
-    });
-  }
+/** Audits a stored change to a pillar. */
+export function notePillar({ before, after, isRestored }: PillarChange): void {
+  const pillar = after ?? before;
+  if (pillar === undefined) return;
+  const isMove = before && after && (before.name !== after.name || before.pillarenv !== after.pillarenv);
+  const note = isRestored ? RESTORE_NOTE : isMove && moveNotes(before, after);
+  noteChange({
+    verb: verbOf({ before, after }),
+    objectRef: pillarRef(pillar),
+    annotations: { ...scopeNote(pillar.pillarenv).annotations, ...note },
+  });
 }
 
 /** Audits what an applied proposal wrote besides pillars, because its request names only the proposal. */
-export function noteRecords(mutations: readonly Mutation[]): void {
-  for (const mutation of mutations) {
-    const [kind = '', step = ''] = mutation.kind.split('.');
-    const resource = RESOURCES[kind];
-    if (resource === undefined || !['put', 'rule', 'delete'].includes(step)) continue;
-    const { id, master } = ('record' in mutation ? mutation.record : mutation) as {
-      id?: string;
-      master?: string;
-    };
-    const isNew = 'expect' in mutation && mutation.expect === 'absent';
-    noteChange({
-      verb: step === 'delete' ? 'delete' : isNew ? 'create' : 'update',
-      objectRef: { resource, namespace: master, name: id, ...(step === 'rule' && { subresource: step }) },
-    });
-  }
+export function noteRecord(record: RecordChange): void {
+  const resource = RESOURCES[record.kind];
+  if (resource === undefined) return;
+  const rule = record.kind === 'collection' && record.isRule && { subresource: 'rule' };
+  noteChange({
+    verb: verbOf(record),
+    objectRef: { resource, namespace: record.master, name: record.id, ...rule },
+  });
+}
+
+function verbOf({ before, after }: { before: unknown; after: unknown }): string {
+  return after === undefined ? 'delete' : before === undefined ? 'create' : 'update';
 }
 
 /** Returns the annotations that name both ends of a move or a rename. */

@@ -1,7 +1,7 @@
-import { LIMITS } from '@colonnade/contracts';
+import { LIMITS, type MergeWarning } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Change, Door, Outcome, PillarChange, Stage } from './pipeline-types.ts';
+import type { Change, Outcome, PillarChange, Stage } from './pipeline-types.ts';
 
 /** Mutations that affect no minion's pillar and that protections never hold. */
 export type Bookkeeping = Extract<
@@ -20,16 +20,19 @@ export type Estate = {
    * @param change pass a function to rebuild the change whenever another write modifies a record that it read
    * @throws the errors of `Gate`; ColonnadeError if a check rejects the change
    */
-  submit(change: Change | (() => Promise<Change>)): Promise<Written>;
+  submit(change: Change | (() => Promise<Change>)): Promise<Written & { warnings: string[] }>;
   /** Runs the pipeline up to the gate, and returns problems instead of throwing them. */
   preview(change: Change): Promise<Outcome>;
   /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
   openStage(): Stage;
-  /** Runs the pipeline's checks on one pillar. Bulk planners call this as they read each record. */
+  /**
+   * Runs the checks of records on one pillar. Bulk planners call this as they read each one.
+   * @throws ColonnadeError if a check rejects the pillar
+   */
   checkPillar(
-    asked: { door: Door; principal: Principal; estate: Pick<EstateStore, 'findPillar'> },
+    asked: Pick<Change, 'door' | 'actor'> & { principal: Principal; findPillar: EstateStore['findPillar'] },
     pillar: PillarChange,
-  ): Promise<void>;
+  ): Promise<MergeWarning[]>;
   write(batch: {
     by: string;
     mutations: readonly Bookkeeping[];

@@ -5,6 +5,7 @@ import type {
   ColonnadeError,
   Coverage,
   Effects,
+  InventoryFacts,
   MergeWarning,
   PlanOutcome,
   ProposalView,
@@ -14,6 +15,11 @@ import type {
   AnswerDraft,
   Basis,
   Clearance,
+  CollectionRecord,
+  Deferred,
+  InventoryRecord,
+  MasterRecord,
+  MinionRecord,
   Mutation,
   OutboxDraft,
   Pass,
@@ -22,6 +28,10 @@ import type {
   Proposed,
   ProtectionRecord,
   RepositoryRecord,
+  SchemaRecord,
+  ServiceRecord,
+  TaskRecord,
+  TemplateRecord,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
@@ -30,8 +40,6 @@ import type { Person } from '../auth/person.ts';
 export type Door =
   | ('pillar' | 'schema' | 'git' | 'import' | 'membership' | 'rule' | 'inventory' | 'minion')
   | ('task' | 'rotation' | 'settings' | 'automatic');
-
-export type Check = 'references' | 'schemas' | 'certificates';
 
 /** The author of a change, and how they want checks and protections handled. */
 export type Actor = {
@@ -60,8 +68,8 @@ export type Write = { mutations: readonly Mutation[]; events?: readonly OutboxDr
 export type Change = Write & {
   door: Door;
   actor: Actor;
-  /** Pillars that the entry point has just read, which saves the pipeline from reading them again. */
-  known?: readonly PillarRecord[];
+  /** Records that the entry point has just read, which saves the pipeline from reading them again. */
+  known?: readonly (PillarRecord | InventoryRecord)[] | undefined;
   idempotency?: AnswerDraft | undefined;
   /**
    * Set for an import or an apply, whose planner has already passed each pillar to `checkPillar` and filled in
@@ -72,7 +80,7 @@ export type Change = Write & {
    * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
    * proposal.
    */
-  proposal?: { passes?: readonly Pass[]; ending?: Write };
+  proposal?: { passes?: readonly Pass[]; ending?: Write } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
   /** The change's outcome, if the entry point has just previewed it. */
@@ -89,17 +97,48 @@ export type Stage = {
   drop(): Promise<void>;
 };
 
-/** `before` is undefined for a new pillar, and `after` for a deleted one. */
-export type PillarChange = {
-  before: PillarDraft | undefined;
-  after: PillarDraft | undefined;
+/** `before` is undefined for a new record, and `after` for a deleted one. */
+type Sides<Before, After = Before> = { before: Before | undefined; after: After | undefined };
+/** Until the commit, a record lacks the fields that the store fills in. */
+type Drafted<R> = Sides<R, Partial<R>>;
+
+export type PillarChange = Sides<PillarDraft> & {
   /** The value comes from the pillar's history. */
   isRestored?: boolean;
+  /** The pillar is deleted along with its history. If it was deleted earlier, `before` is undefined too. */
+  isPurged?: boolean;
+  /** A step that is left to whoever applies the proposal. Until then, `after` has a placeholder for a value. */
+  deferred?: Deferred | undefined;
 };
+
+/** `facts` is the inventory that the minion will have. Imports and applies omit it. */
+export type MinionChange = Sides<MinionRecord> & { facts?: InventoryFacts | undefined };
+
+/** `id` is the pid for a pillar, and for a `history` that is purged while its pillar stays. */
+export type RecordChange = { id: string; master?: string | undefined } & (
+  | ({ kind: 'pillar' } & PillarChange)
+  | ({ kind: 'minion' } & MinionChange)
+  | ({ kind: 'collection'; isRule: boolean } & Sides<CollectionRecord>)
+  | ({ kind: 'inventory' } & Sides<Pick<InventoryRecord, 'master' | 'id' | 'facts'>>)
+  | ({ kind: 'master' } & Sides<Omit<MasterRecord, 'tick'>>)
+  | ({ kind: 'schema' } & Sides<Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>>)
+  | ({ kind: 'protection' } & Drafted<ProtectionRecord>)
+  | ({ kind: 'repository' } & Drafted<RepositoryRecord>)
+  | ({ kind: 'task' } & Drafted<TaskRecord>)
+  | ({ kind: 'template' } & Drafted<TemplateRecord>)
+  | ({ kind: 'service' } & Drafted<ServiceRecord>)
+  | ({ kind: 'authority' } & Sides<{ step: number }>)
+  | ({ kind: 'history' } & Sides<never>)
+);
+
+export function ofKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
+  return records.filter((one): one is Extract<RecordChange, { kind: K }> => one.kind === kind);
+}
 
 /** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
 export type Fault = {
-  check: Check | 'record' | 'recipes' | 'protection' | 'deletion';
+  /** The name of a check, or `protection` or `deletion` for what the store's guard would refuse. */
+  check: string;
   isRefused: boolean;
   detail: string;
   error: ColonnadeError;
@@ -107,7 +146,12 @@ export type Fault = {
 
 /** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
 export type Outcome = Required<Write> & {
-  /** Empty for imports and applies, which may be too large to hold. */
+  /**
+   * The changed records, in the order of their mutations. An import or an apply may be too large to hold, so its
+   * pillars, minions and inventories only stream through the checks.
+   */
+  records: readonly RecordChange[];
+  /** The pillars among `records`. */
   pillars: readonly PillarChange[];
   /** The resulting rule-based memberships of minions that the change does not write directly. */
   ruled: Required<Write>;
@@ -115,9 +159,11 @@ export type Outcome = Required<Write> & {
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
   coverageOf?: ((row: Effects['changes'][number]) => Coverage) | undefined;
-  warnings?: MergeWarning[] | undefined;
+  /** `pillarenv` and `name` are empty unless a warning is about a pillar. */
+  warnings: MergeWarning[];
   faults: readonly Fault[];
-  skipped: readonly Check[];
+  /** Whether the actor asked to break references, and may. */
+  isForced: boolean;
   /** The state that the checks relied on. The store refuses the commit if it has changed. */
   basis?: Basis | undefined;
   /**

@@ -1,4 +1,4 @@
-import { type Call, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
+import { type Call, type FilesHead, type MergeWarning, nameScope, type Plan } from '@colonnade/contracts';
 import type { EstateStore, ImportChange, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { createLookup, type Planning, type Step } from '../bulk/planned.ts';
@@ -62,6 +62,7 @@ export type FilesPlan = {
 };
 
 const MOST_RENAMES = 100;
+const MOST_WARNINGS = 100;
 
 /**
  * Compares files with the scopes that they own, without writing anything. Rejections are listed in the report's
@@ -76,7 +77,8 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
   const problems = [...findStale(estate, ask), ...findDuplicates(ask.records)];
   const applier = applierOf(ask);
-  const comparison = startComparison(parts, ask, estate, { problems, applier });
+  const warnings: MergeWarning[] = [];
+  const comparison = startComparison(parts, ask, estate, { problems, warnings, applier });
   // A diff of stale files would be meaningless.
   if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [] };
 
@@ -105,7 +107,11 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   problems.push(...outcome.faults.flatMap((fault) => problemsOf(fault, outcome)));
   const { effects, held } = outcome;
   const needs = await findNeeds({ store, references: parts.references }, applier, comparison.differences);
-  const facts = { ...viewOutcome(effects, outcome), needs: needs.length > 0 ? needs : undefined };
+  const shown = viewOutcome(effects, {
+    ...outcome,
+    warnings: [...warnings, ...outcome.warnings].slice(0, MOST_WARNINGS),
+  });
+  const facts = { ...shown, needs: needs.length > 0 ? needs : undefined };
   const report = reportPlan(comparison, effects, held, facts);
   const renames = [...comparison.moves.collections].map(([to, from]) => describeRename(from, to));
   const previewed = {
@@ -125,7 +131,7 @@ function startComparison(
   parts: PlanParts,
   { head, records, repository, principal, actor }: PlanAsk,
   estate: OwnedEstate,
-  { problems, applier }: { problems: Problem[]; applier: Principal },
+  { problems, warnings, applier }: { problems: Problem[]; warnings: MergeWarning[]; applier: Principal },
 ): Comparison {
   const { store } = parts.estate;
   const filed = indexFiles(records);
@@ -136,9 +142,9 @@ function startComparison(
     ...start,
     baseline: baselineOf(repository, head.seen),
     moves,
-    planning: planningOf(parts, estate, principal),
+    planning: planningOf(parts, estate, { actor, principal }, warnings),
     mover: {
-      checkPillar: planningOf(parts, estate, revealing).checkPillar,
+      checkPillar: planningOf(parts, estate, { actor, principal: revealing }, warnings).checkPillar,
       mayPlace: applier.access.whole.has('secret:reveal'),
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
       mayDecrypt: actor.request?.principal.access.whole.has('secret:reveal') === true,
@@ -185,7 +191,8 @@ async function compareAll(
 function planningOf(
   { estate: { store, checkPillar }, schemas, subscriptions }: PlanParts,
   estate: OwnedEstate,
-  principal: Principal,
+  { actor, principal }: Pick<PlanAsk, 'actor' | 'principal'>,
+  warnings: MergeWarning[],
 ): Planning {
   const lookup = createLookup({
     ...store,
@@ -205,8 +212,9 @@ function planningOf(
       ? await store.findPillar(tgtType, tgtId, name, pillarenv)
       : byEnv.get(`${pillarenv}\n${name}`);
   };
-  const check = (pillar: PillarChange) =>
-    checkPillar({ door: 'git', principal, estate: { findPillar } }, pillar);
+  const check = async (pillar: PillarChange) => {
+    warnings.push(...(await checkPillar({ door: 'git', actor, principal, findPillar }, pillar)));
+  };
   return {
     principal,
     store: { findPillar },

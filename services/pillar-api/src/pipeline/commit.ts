@@ -11,6 +11,7 @@ import type { Written } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import { type Change, GENERATOR, type Outcome, type Write } from '../estate/pipeline-types.ts';
 import { currentReason } from '../estate/reasons.ts';
+import { DOORS } from './doors.ts';
 import { withRuledEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 
@@ -30,7 +31,8 @@ export async function commit(
   const events = [...withRuledEvents(change, outcome), ...(also.events ?? [])];
   const basis = clearance.isTrial ? undefined : outcome.basis;
   // In the history, only the lack of a reason distinguishes the generator from a user with the same name.
-  const reason = actor.name === GENERATOR && change.door !== 'automatic' ? 'Written by a user' : undefined;
+  const reason =
+    actor.name === GENERATOR && !DOORS[change.door].isAutomatic ? 'Written by a user' : undefined;
   const head = { by: actor.name, events, clearance, basis, reason };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
     // A trial must not replay the response to an earlier request.

@@ -1,51 +1,89 @@
-import type { Actor, Check, Door } from '../estate/pipeline-types.ts';
+import type { Actor, Door } from '../estate/pipeline-types.ts';
 
-/** `report` allows the change despite the problem, so only previews run the check. */
-export type Verdict = 'refuse' | 'report' | 'skip';
-export type Verdicts = Readonly<Record<Check, Verdict>>;
+/**
+ * What happens if a check finds a problem. `warn` turns it into a warning. `report` allows the change silently, so only
+ * previews run the check.
+ */
+type Verdict = 'refuse' | 'warn' | 'report' | 'skip';
+/** By the name of the check. A check that is not listed refuses. */
+export type Verdicts = Readonly<Partial<Record<string, Verdict>>>;
 
-const REFUSE: Verdicts = { references: 'refuse', schemas: 'refuse', certificates: 'refuse' };
+export type DoorRules = {
+  changes: string;
+  except?: Verdicts;
+  /** `--force` and `--emergency` waive no check. */
+  waivesNothing?: true;
+  /** Which pillars with a name that controls Salt need its permission: `written` exempts deleting and moving away. */
+  saltNames?: 'all' | 'written';
+  /** A pillar that takes a policy's name must be a policy. Elsewhere it may be one that predates policies. */
+  reservesPolicyNames?: true;
+  /** Protections hold an inventory only if it changes a membership or a referenced grain. */
+  passesHarmless?: true;
+  /** The events of rule-based members come before those of deleted collections and of pillars, instead of last. */
+  announcesMembersFirst?: true;
+  /** Nobody asked for the change, so protections don't hold it, and it is not the result of a request. */
+  isAutomatic?: true;
+};
+
 const REPORT: Verdicts = { references: 'report', schemas: 'report', certificates: 'report' };
 const SKIP: Verdicts = { references: 'skip', schemas: 'skip', certificates: 'skip' };
 
-/** Which checks apply to which changes. docs/reference/checks.md is generated from this table. */
-export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
-  pillar: { ...REFUSE, changes: 'writing, deleting, renaming, moving or restoring pillars' },
-  schema: { ...REFUSE, changes: 'setting a schema' },
-  git: { ...REFUSE, changes: '`plan` and `apply`' },
-  // An export must remain importable, even if its estate had problems.
-  import: { ...REPORT, schemas: 'refuse', changes: 'an import' },
-  // Scripts add a minion first and its pillars second.
-  membership: {
-    ...REPORT,
-    schemas: 'refuse',
-    changes: "a minion's collections, a collection's parent, a master's environments",
+/** Everything that differs between entry points. docs/reference/checks.md is generated from this table. */
+export const DOORS: Readonly<Record<Door, DoorRules>> = {
+  pillar: {
+    changes: 'writing, deleting, renaming, moving or restoring pillars',
+    saltNames: 'all',
+    reservesPolicyNames: true,
   },
-  rule: { ...REPORT, changes: "setting or removing a collection's rule" },
-  inventory: { ...REPORT, changes: 'an inventory' },
-  minion: { ...REPORT, changes: 'moving, renaming or deleting a minion' },
-  task: { ...SKIP, changes: 'tasks, templates and their defaults' },
-  // A rotated value has the same shape as the old one.
-  rotation: { ...SKIP, changes: 'rotating a generated value or a CA' },
-  settings: { ...SKIP, changes: "protections, repositories, services, a master's tokens, purging a history" },
+  schema: { changes: 'setting a schema' },
+  git: {
+    changes: '`plan` and `apply`',
+    waivesNothing: true,
+    saltNames: 'written',
+    announcesMembersFirst: true,
+  },
+  import: {
+    changes: 'an import',
+    // An export must remain importable, even if its estate had problems or predates a limit.
+    except: { references: 'report', certificates: 'report', recipeLimit: 'warn' },
+    saltNames: 'written',
+  },
+  membership: {
+    changes: "a minion's collections, a collection's parent, a master's environments",
+    // Scripts add a minion first and its pillars second.
+    except: { references: 'report', certificates: 'report' },
+  },
+  rule: { changes: "setting or removing a collection's rule", except: REPORT },
+  inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
+  minion: { changes: 'moving, renaming or deleting a minion', except: REPORT },
+  task: { changes: 'tasks, templates and their defaults', except: SKIP },
+  // A rotated value has the same shape and syntax as the old one.
+  rotation: { changes: 'rotating a generated value or a CA', except: { ...SKIP, syntax: 'skip' } },
+  settings: {
+    changes: "protections, repositories, services, a master's tokens, purging a history",
+    except: SKIP,
+  },
   automatic: {
-    ...SKIP,
     changes: "a master's first registration of a minion, generated values that are missing or due",
+    except: { ...SKIP, validity: 'skip', syntax: 'skip', recipeLimit: 'skip', certificateNames: 'skip' },
+    isAutomatic: true,
   },
 };
 
-/**
- * Returns how each check treats a change. `force` waives the reference and certificate checks, and an emergency also
- * waives the schema check. Nothing is waived for changes from git.
- */
+/** Whether a check refuses changes at this door, unless it is waived. */
+export function refuses(door: Door, check: string): boolean {
+  return DOORS[door].except?.[check] === undefined;
+}
+
+/** `force` waives the reference and certificate checks, and an emergency also waives the schema check. */
 export function verdictsOf(door: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
-  const { references, schemas, certificates } = DOORS[door];
-  const waive = (verdict: Verdict, isWaived: boolean) =>
-    verdict === 'refuse' && isWaived && door !== 'git' ? 'report' : verdict;
-  const isEmergency = way === 'emergency';
+  const { except, waivesNothing } = DOORS[door];
+  const isEmergency = way === 'emergency' && !waivesNothing;
+  const forcible = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
   return {
-    references: waive(references, force || isEmergency),
-    schemas: waive(schemas, isEmergency),
-    certificates: waive(certificates, force || isEmergency),
+    references: forcible,
+    certificates: forcible,
+    schemas: isEmergency ? 'report' : 'refuse',
+    ...except,
   };
 }

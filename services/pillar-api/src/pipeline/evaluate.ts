@@ -2,121 +2,174 @@
 import { once } from 'node:events';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import type { OwnNames } from '../effects/describe.ts';
+import { writtenPidOf } from '../effects/mutated.ts';
+import { inPieces } from '../effects/pieces.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Check, Outcome, PillarChange } from '../estate/pipeline-types.ts';
-import type { Kms } from '../kms/kms.ts';
-import { findNameFaults } from './checks/certificate-names.ts';
-import { compareMinions, type EffectParts } from './checks/effects.ts';
-import { findRecipeFaults } from './checks/recipes.ts';
-import { checkPillar, findInvalid, type RecordParts, requireMemberships } from './checks/records.ts';
+import {
+  type Change,
+  type Outcome,
+  ofKind,
+  type PillarChange,
+  type RecordChange,
+} from '../estate/pipeline-types.ts';
+import type { CheckParts, Subject } from './checks/check.ts';
 import { asDenied, mayBreakMerges } from './checks/rights.ts';
-import type { SyntaxCheck } from './checks/syntax.ts';
+import { type Found, requirePassed, runChecks } from './checks/run.ts';
 import { basisOf, joinBases } from './claims.ts';
-import { DOORS, verdictsOf } from './doors.ts';
-import { deriveEvents } from './events.ts';
+import { compareMinions, type EffectParts } from './compare.ts';
+import { refuses, verdictsOf } from './doors.ts';
+import { deriveEvents, eventsOf } from './events.ts';
 import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';
-import { comparePillars, completeDeletions } from './pillars.ts';
+import { completeDeletions } from './pillars.ts';
+import { compareRecords } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
 
-export type EvaluateParts = EffectParts &
-  RecordParts & { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'>; checkSyntax: SyntaxCheck };
+export type EvaluateParts = EffectParts & CheckParts;
 
-const CHECKS: readonly Check[] = ['references', 'schemas', 'certificates'];
 /** How long an emergency waits to find out which checks it would have failed. */
 const SKIPPED_MS = 10_000;
 
 /**
- * Completes a change, compares its records, and checks each of them.
+ * Returns the outcome to commit, including all of its events.
+ * @param isRepeat whether another write has landed since the change's preview
+ */
+export async function evaluate(parts: EvaluateParts, change: Change, isRepeat: boolean): Promise<Outcome> {
+  const { previewed, showsEffects } = change;
+  let outcome = isRepeat ? undefined : previewed;
+  if (outcome === undefined) {
+    // If the user has already seen the effects, keep the same memberships and repeat only the checks of minions.
+    const checked = (showsEffects && previewed) || (await checkRecords(parts, change));
+    outcome = await checkMinions(parts, { ...change, showsEffects: false }, checked);
+  }
+  return { ...outcome, events: eventsOf(change, outcome) };
+}
+
+/**
+ * Completes a change, compares its records, and checks them.
  * @throws ColonnadeError for a record that is invalid, or that the actor may not write
  */
-export async function evaluateRecords(parts: EvaluateParts, change: Change): Promise<Outcome> {
+export async function checkRecords(parts: EvaluateParts, change: Change): Promise<Outcome> {
   const { store } = parts;
-  const { door, actor, bulk, proposal } = change;
+  const { bulk, proposal, known } = change;
+  // Planners and stored proposals bring their own deletions and events.
   const isNew = bulk === undefined && proposal === undefined;
   const asked = isNew ? await completeDeletions(store, change.mutations) : change.mutations;
   const ruleBasis = await readRuleBasis(parts, change);
   const { minions, ...completed } = await completeMemberships(store, asked, change);
-  const isPlanned = bulk !== undefined && proposal === undefined;
-  const pillars = isPlanned ? [] : await comparePillars(store, asked, change.known);
-  // Imports and applies check directives against the stored techniques, so their proposals do too.
-  const estate = bulk === undefined ? { findPillar: findAfter(store, pillars) } : store;
-  const principal = isNew ? actor.request?.principal : undefined;
-  if (principal !== undefined) {
-    await requireMemberships(principal, asked, minions);
-    for (const pillar of pillars) await checkPillar(parts, { door, principal, estate }, pillar);
-  }
-  const faults = proposal
-    ? await findInvalid(parts, { door, caller: `user:${actor.name}`, estate }, pillars)
-    : [];
-  // These two doors only rewrite syntax that is already stored.
-  if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
-  const derived = isNew ? deriveEvents(completed, pillars, minions) : [];
+  const check = async (mutations: readonly Mutation[], compared = mutations) => {
+    const records = await compareRecords(store, compared, { known, minions });
+    const subject = subjectOf(store, change, { mutations, records, effects: undefined });
+    return { records, ...(await runChecks(parts, 'records', subject)) };
+  };
+  const found = await (bulk && !proposal ? checkInPieces(asked, check) : check(completed.mutations));
   const grains = await completeGrains(parts, completed.mutations);
-  // If a minion's memberships also change, a later event lists the new ones.
-  const events = [...grains.events, ...derived];
-  const basis = joinBases(grains.basis, proposal && !completed.changesRules ? undefined : ruleBasis);
   return {
     ...completed,
+    ...found,
     ...grains,
-    basis,
-    events,
-    pillars,
+    pillars: ofKind(found.records, 'pillar'),
+    // If a minion's memberships also change, a later event lists the new ones.
+    events: [...grains.events, ...(isNew ? deriveEvents(found) : [])],
+    basis: joinBases(grains.basis, proposal && !completed.changesRules ? undefined : ruleBasis),
     effects: undefined,
-    faults,
-    skipped: [],
+    isForced: false,
     held: [],
   };
 }
 
+type Checked = Found & { records: RecordChange[] };
+
+/** Streams an import or an apply through the checks. Its planner has already passed each pillar to `checkPillar`. */
+async function checkInPieces(
+  mutations: readonly Mutation[],
+  check: (mutations: readonly Mutation[], compared: readonly Mutation[]) => Promise<Checked>,
+): Promise<Checked> {
+  const pieces: Checked[] = [];
+  for await (const some of inPieces(mutations)) {
+    const piece = await check(
+      some,
+      some.filter((one) => writtenPidOf(one) === undefined),
+    );
+    pieces.push({
+      ...piece,
+      records: piece.records.filter(({ kind }) => kind !== 'minion' && kind !== 'inventory'),
+    });
+  }
+  return {
+    records: pieces.flatMap(({ records }) => records),
+    faults: pieces.flatMap(({ faults }) => faults),
+    warnings: pieces.flatMap(({ warnings }) => warnings),
+  };
+}
+
+export async function checkPillar(
+  parts: CheckParts,
+  ...[asked, pillar]: Parameters<Estate['checkPillar']>
+): ReturnType<Estate['checkPillar']> {
+  const records = [{ kind: 'pillar', id: (pillar.after ?? pillar.before)?.pid ?? '', ...pillar }] as const;
+  const subject = { ...asked, bulk: { audited: [] }, records, mutations: [], effects: undefined };
+  const found = await runChecks(parts, 'records', subject);
+  requirePassed(found);
+  return found.warnings;
+}
+
 /**
- * Adds the change's effects on minions, and any problems it causes.
+ * Compares the minions before and after the change, and checks them.
  * @throws ColonnadeError as for `findEffects`
  */
-export async function evaluateMinions(
-  parts: EvaluateParts,
-  change: Change,
-  outcome: Outcome,
-): Promise<Outcome> {
-  const { door, actor, showsEffects } = change;
+export async function checkMinions(parts: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
+  const { door, actor, bulk, proposal } = change;
   const mutations = withRuled(outcome);
   const waived = verdictsOf(door, actor);
-  const isOverridden = DOORS[door].references === 'refuse' && waived.references !== 'refuse';
-  const principal = isOverridden && change.proposal === undefined ? actor.request?.principal : undefined;
+  const isOverridden = refuses(door, 'references') && waived.references !== 'refuse';
+  const principal = isOverridden && proposal === undefined ? actor.request?.principal : undefined;
   const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
-  const own = ownNamesOf(change, outcome);
-  const { effects, coverageOf, warnings, faults, ...compared } = await compareMinions(
+  const { effects, coverageOf, warnings, ...compared } = await compareMinions(
     parts,
     { ...change, mutations },
     verdicts,
-    own,
   );
-  const pillars = change.bulk === undefined ? outcome.pillars : undefined;
-  const checked = basisOf({ ...compared, mutations, pillars, verdicts });
-  // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
-  const basis = change.proposal ? joinBases(checked, outcome.basis) : (checked ?? outcome.basis);
-  const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
-  // Only imports may exceed the recipe limit, so that exports that predate the limit remain importable.
-  const asked = { certificates, refusesTooMany: door !== 'import', hidesMinions: own !== undefined } as const;
-  if (door !== 'automatic') faults.push(...(await findRecipeFaults(parts, mutations, asked)));
-  if (door !== 'automatic') faults.push(...(await findNameFaults(parts.store, mutations)));
-  const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
-  const all = [...outcome.faults, ...(isDenied ? faults.map(asDenied) : faults)];
-  return { ...outcome, effects, coverageOf, warnings, faults: all, skipped, basis };
+  const subject = subjectOf(parts.store, change, { ...outcome, mutations, effects });
+  const found = await runChecks(parts, 'minions', subject, verdicts);
+  const basis = basisOf({ ...compared, mutations, pillars: bulk ? undefined : outcome.pillars, verdicts });
+  return {
+    ...outcome,
+    effects,
+    coverageOf,
+    faults: [...outcome.faults, ...(isDenied ? found.faults.map(asDenied) : found.faults)],
+    warnings: [...outcome.warnings, ...warnings, ...found.warnings],
+    isForced: actor.force && verdicts.references !== 'refuse',
+    // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
+    basis: proposal ? joinBases(basis, outcome.basis) : (basis ?? outcome.basis),
+  };
+}
+
+function subjectOf(
+  store: Estate['store'],
+  { door, actor, bulk, proposal, showsEffects = false }: Change,
+  { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
+): Subject {
+  const principal = bulk === undefined && proposal === undefined ? actor.request?.principal : undefined;
+  // Imports and applies check directives against the stored techniques, so their proposals do too.
+  const findPillar = findAfter(store, bulk === undefined ? ofKind(records, 'pillar') : []);
+  return { door, actor, bulk, proposal, showsEffects, records, mutations, effects, principal, findPillar };
 }
 
 /** Runs the checks that an emergency waives, and describes what they find. They may delay it, but never stop it. */
 export async function findSkipped(
-  parts: EvaluateParts & { onChecksFailed(error: unknown): void },
+  parts: EvaluateParts & {
+    /** Logs the error that stopped the checks, since the emergency proceeds without them. */
+    onChecksFailed(error: unknown): void;
+  },
   change: Change,
   outcome: Outcome,
 ): Promise<string[]> {
   const signal = AbortSignal.timeout(SKIPPED_MS);
   const actor = { ...change.actor, way: 'write', force: false } as const;
-  const checked = evaluateMinions(parts, { ...change, actor, signal, showsEffects: false }, outcome);
+  const checked = checkMinions(parts, { ...change, actor, signal, showsEffects: false }, outcome);
   const found = await Promise.race([
     checked.catch((error: unknown) => {
       parts.onChecksFailed(error);
@@ -129,13 +182,6 @@ export async function findSkipped(
       `the checks did not finish (${found}), so the change may break references, schemas or certificates`,
     ];
   return found.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => detail);
-}
-
-/** A repository's plan is checked against its own rights, and shows its effects anyway. */
-function ownNamesOf({ actor, bulk }: Change, { pillars }: Outcome): OwnNames {
-  const readsAll = actor.request?.principal.access.whole.has('estate:read') ?? true;
-  if (readsAll || bulk !== undefined) return undefined;
-  return pillars.flatMap(({ before, after }) => [before?.name ?? [], after?.name ?? []].flat());
 }
 
 export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {

@@ -1,7 +1,13 @@
 import type { OutboxDraft } from '@colonnade/estate-store';
 import { minionEvent, minionMovedEvent, pillarEvent, pillarMovedEvent } from '../estate/estate-events.ts';
-import type { Change, Outcome, PillarChange } from '../estate/pipeline-types.ts';
-import type { MinionChange } from './memberships.ts';
+import {
+  type Change,
+  type MinionChange,
+  type Outcome,
+  ofKind,
+  type PillarChange,
+} from '../estate/pipeline-types.ts';
+import { DOORS } from './doors.ts';
 
 /**
  * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
@@ -16,23 +22,20 @@ export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft
  * deletions and pillar changes. Subscribers may rely on both orderings.
  */
 export function withRuledEvents({ door, proposal }: Change, { events, ruled }: Outcome): OutboxDraft[] {
-  const isApply = door === 'git' && proposal === undefined;
+  const isApply = DOORS[door].announcesMembersFirst && proposal === undefined;
   const at = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
   const cut = isApply && at >= 0 ? at : events.length;
   return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
 }
 
-export function deriveEvents(
-  write: Pick<Outcome, 'mutations'>,
-  pillars: readonly PillarChange[],
-  minions: readonly MinionChange[],
-): OutboxDraft[] {
-  const events = [minionEvents(minions), pillars.flatMap(pillarEvents)];
-  return (startsWithPillar(write) ? events.reverse() : events).flat();
+export function deriveEvents(outcome: Pick<Outcome, 'records'>): OutboxDraft[] {
+  const { records } = outcome;
+  const events = [minionEvents(ofKind(records, 'minion')), ofKind(records, 'pillar').flatMap(pillarEvents)];
+  return (startsWithPillar(outcome) ? events.reverse() : events).flat();
 }
 
-function startsWithPillar({ mutations: [first] }: Pick<Outcome, 'mutations'>): boolean {
-  return first?.kind.startsWith('pillar.') === true;
+function startsWithPillar({ records: [first] }: Pick<Outcome, 'records'>): boolean {
+  return first?.kind === 'pillar';
 }
 
 function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {

@@ -3,24 +3,21 @@ import { checkProtectedRules, findHits, type Mutation } from '@colonnade/estate-
 import { both } from '../effects/compare.ts';
 import { readChange } from '../effects/read-change.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Fault, Outcome } from '../estate/pipeline-types.ts';
+import { type Fault, type Outcome, ofKind } from '../estate/pipeline-types.ts';
 
 /**
  * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
  */
 export async function predictHolds(
   store: Estate['store'],
+  { records }: Pick<Outcome, 'records'>,
   mutations: readonly Mutation[],
 ): Promise<Pick<Outcome, 'held' | 'faults'>> {
   const protections = mutations.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
   await using view = await store.openView();
   const { pillars, fleets, minions } = await readChange(view, mutations);
-  const schemas = await Promise.all(
-    mutations.flatMap((one) =>
-      one.kind === 'schema.delete' ? store.getSchema(one.id) : one.kind === 'schema.put' ? one.record : [],
-    ),
-  );
+  const schemas = ofKind(records, 'schema').map(({ before, after }) => after ?? before);
   const ofSchemas = schemas.map((one) =>
     one?.collectionId === undefined ? 'base' : collectionEnv(one.collectionId),
   );

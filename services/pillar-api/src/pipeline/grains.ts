@@ -15,8 +15,8 @@ import { hasOutlines } from '../effects/reference-cache.ts';
 import { minionEvent } from '../estate/estate-events.ts';
 import type { Outcome } from '../estate/pipeline-types.ts';
 import { keyOf } from '../minions/reach.ts';
-import type { EffectParts } from './checks/effects.ts';
 import { basisOfGrains } from './claims.ts';
+import type { EffectParts } from './compare.ts';
 
 type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections'>;
 

@@ -1,4 +1,4 @@
-import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colonnade/contracts';
+import { decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import {
   type InventoryRecord,
   joinMemberships,
@@ -11,20 +11,13 @@ import { compareCodePoints } from '@colonnade/value';
 import { minionKeyOf, mutateFleet, mutateMinions } from '../effects/mutated.ts';
 import { readMinions } from '../effects/read-change.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
-import type { Change, Outcome } from '../estate/pipeline-types.ts';
+import type { Change, MinionChange, Outcome } from '../estate/pipeline-types.ts';
 import { changeOf, rulingOf, writeRuled } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 type Facts = Pick<InventoryRecord, 'facts'>;
-
-/** A minion that a batch writes or deletes. `before` is undefined for a new minion, and `after` for a deleted one. */
-export type MinionChange = {
-  before: MinionRecord | undefined;
-  after: MinionRecord | undefined;
-  facts: InventoryFacts | undefined;
-};
 
 type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & { minions: MinionChange[] };
 

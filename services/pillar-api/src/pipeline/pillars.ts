@@ -1,8 +1,6 @@
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import { readStored } from '../effects/read-change.ts';
+import { pidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { PillarChange } from '../estate/pipeline-types.ts';
 import { readOwnPillars } from '../generated/find.ts';
 import { isGenerated } from '../generated/slots.ts';
 
@@ -25,19 +23,4 @@ export async function completeDeletions(
 /** Deletes whichever version is current, because the generator may renew a value at any time. */
 export function deletionOf({ pid }: PillarRecord): Mutation {
   return { kind: 'pillar.delete', pid, expectTick: undefined };
-}
-
-/** Returns each changed pillar before and after the change, in mutation order. */
-export async function comparePillars(
-  store: Store,
-  mutations: readonly Mutation[],
-  known: readonly PillarRecord[] = [],
-): Promise<PillarChange[]> {
-  const stored = await readStored(store, mutations, known);
-  return mutations
-    .filter((one) => one.kind === 'pillar.create' || pidOf(one) !== undefined)
-    .map((one) => {
-      const before = stored.get(pidOf(one) ?? '');
-      return { before, after: pillarAfter(one, before), isRestored: one.kind === 'pillar.restore' };
-    });
 }

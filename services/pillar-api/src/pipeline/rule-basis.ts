@@ -7,6 +7,7 @@ import type { Estate } from '../estate/estate.ts';
 import type { Change } from '../estate/pipeline-types.ts';
 import { basisOfInventory, basisOfRule } from './claims.ts';
 import type { KnownClock } from './clock.ts';
+import { DOORS } from './doors.ts';
 
 /** Call this before reading the rules and inventories. A proposal needs the result only if it does change a rule. */
 export async function readRuleBasis(
@@ -18,7 +19,7 @@ export async function readRuleBasis(
       ? basisOfRule(await clock.read())
       : undefined;
   // Through any other door, a protection holds every inventory of its minions.
-  const sent = door === 'inventory' ? mutations.find((one) => one.kind === 'inventory.put') : undefined;
+  const sent = DOORS[door].passesHarmless ? mutations.find((one) => one.kind === 'inventory.put') : undefined;
   if (sent === undefined || (await store.listProtections()).length === 0) return undefined;
   const { master, id, facts } = sent.record;
   const now = await clock.read();

@@ -59,6 +59,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
           actor,
           door: 'inventory',
           mutations: [{ kind: 'inventory.put', expect, record }],
+          known: before && [before],
           events: [inventoryEvent('minion.inventory-received', { master, id, facts, state })],
         });
         const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };

@@ -22,7 +22,7 @@ const LONGEST_MS = 3000;
 export async function describeWrite(
   parts: Parts,
   { actor, bulk, proposal }: Change,
-  { pillars, mutations }: Outcome,
+  { pillars, mutations, warnings }: Outcome,
 ): Promise<WriteOutcome | undefined> {
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
   const [written, other] = pillars.filter(
@@ -38,6 +38,7 @@ export async function describeWrite(
   const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted = readsAll && !isRotation(contentOf(before), contentOf(after));
+  const counted = isCounted ? await countMinions(parts, mutations) : undefined;
   return {
     verb,
     pillar: viewPlace(pillar),
@@ -45,8 +46,8 @@ export async function describeWrite(
     changes: changes.slice(0, MOST_CHANGES),
     changes_more: Math.max(0, changes.length - MOST_CHANGES),
     repository: owner === undefined ? undefined : { id: readsAll ? owner : undefined },
-    warnings: [],
-    ...(isCounted && (await countMinions(parts, mutations))),
+    ...counted,
+    warnings: [...warnings.map(({ detail }) => detail), ...(counted?.warnings ?? [])],
   };
 }
 

@@ -4,31 +4,32 @@ import { newValueOf } from '../../effects/mutated.ts';
 import { readChange } from '../../effects/read-change.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
-import type { Fault } from '../../estate/pipeline-types.ts';
 import { type Claim, findTakenNames } from '../../generated/protected-names.ts';
 import { certificatesIn } from '../../generated/slots.ts';
-import { findGains } from './recipes.ts';
+import type { Check } from './check.ts';
+import { findGains, movesMinions } from './recipes.ts';
 
 /**
  * Finds a minion that would gain a certificate with the name of a protected minion. Nothing waives this check, because
  * the change does not touch the protected minion, so no approver would see it.
  */
-export async function findNameFaults(
-  store: Estate['store'],
-  mutations: readonly Mutation[],
-): Promise<Fault[]> {
-  const writesRecipe = mutations.some((one) => certificatesIn({ value: newValueOf(one) }).length > 0);
-  const movesMinions = mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind));
-  if (!writesRecipe && !(movesMinions && (await hasOutlines(store)))) return [];
-  const protections = await store.listProtections();
-  if (protections.length === 0) return [];
-  const { claims, ...fleet } = await findClaims(store, mutations);
-  const [taken] = (await findTakenNames(store, { protections, ...fleet }, claims)).values();
-  if (taken === undefined) return [];
-  const advice = "Nothing was written. Use another minion ID, or change the recipe's names";
-  const error = new ColonnadeError('conflict', `${taken.message}. ${advice}`);
-  return [{ check: 'recipes', isRefused: true, detail: taken.message, error }];
-}
+export const certificateNames: Check = {
+  name: 'certificateNames',
+  finds: "a certificate with a protected minion's name",
+  reads: 'minions',
+  async run({ store }, { mutations }) {
+    const writesRecipe = mutations.some((one) => certificatesIn({ value: newValueOf(one) }).length > 0);
+    if (!writesRecipe && !(movesMinions(mutations) && (await hasOutlines(store)))) return [];
+    const protections = await store.listProtections();
+    if (protections.length === 0) return [];
+    const { claims, ...fleet } = await findClaims(store, mutations);
+    const [taken] = (await findTakenNames(store, { protections, ...fleet }, claims)).values();
+    if (taken === undefined) return [];
+    const advice = "Nothing was written. Use another minion ID, or change the recipe's names";
+    const error = new ColonnadeError('conflict', `${taken.message}. ${advice}`);
+    return [{ detail: taken.message, error }];
+  },
+};
 
 async function findClaims(store: Estate['store'], mutations: readonly Mutation[]) {
   await using view = await store.openView();

@@ -18,18 +18,12 @@ import { allMinions, namedMinions } from '../../effects/effects.ts';
 import { type Minion, newValueOf } from '../../effects/mutated.ts';
 import { inPieces } from '../../effects/pieces.ts';
 import { type EstateChange, readChange, sharedScopesOf } from '../../effects/read-change.ts';
-import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
-import type { Estate } from '../../estate/estate.ts';
+import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Fault, PillarChange } from '../../estate/pipeline-types.ts';
 import { recipesIn, type Source } from '../../generated/slots.ts';
-import type { Kms } from '../../kms/kms.ts';
 import { keyOf } from '../../minions/reach.ts';
 import { recipeAt } from '../../secrets/outlines/made.ts';
-import type { Verdict } from '../doors.ts';
-
-type Parts = { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'>; references: ReferenceCache };
-
-type Asked = { certificates: Verdict; refusesTooMany: boolean; hidesMinions: boolean };
+import { type Check, type CheckParts, ownNamesOf, type Subject } from './check.ts';
 
 const LIST_BUDGET_MS = 5000;
 
@@ -43,41 +37,59 @@ export function checkOwnRecipes({ before, after }: PillarChange): void {
     throw tooMany('a minion with this pillar', count).error;
 }
 
-/**
- * Finds the first minion that would get too many recipes or, failing that, a certificate that its CA would refuse to
- * sign.
- * @throws ColonnadeError from the store or crypto-kms
- */
-export async function findRecipeFaults(
-  { store, kms, references }: Parts,
-  mutations: readonly Mutation[],
-  { certificates, refusesTooMany, hidesMinions }: Asked,
-): Promise<Fault[]> {
-  let most = mutations.reduce((sum, one) => sum + recipesIn({ value: newValueOf(one) }).length, 0);
-  if (most === 0 && !mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind))) return [];
-  // In most estates, even a minion that got every recipe would stay within the limit.
-  if (await hasOutlines(store)) for (const count of (await references()).recipes.values()) most += count;
-  if (most <= (certificates === 'skip' ? LIMITS.recipesPerMinion : 0)) return [];
-  await using view = await store.openView();
-  let authorities: readonly Authority[] | undefined;
-  let detail: string | undefined;
-  for await (const { minion, gained, count } of findGains(view, await readChange(view, mutations))) {
-    const who = hidesMinions ? 'a minion' : keyOf(minion);
-    if (count > LIMITS.recipesPerMinion) return [{ ...tooMany(who, count), isRefused: refusesTooMany }];
-    for (const source of certificates === 'skip' ? [] : gained) {
-      if (source.recipe.type !== 'certificate') continue;
-      authorities ??= await kms.listAuthorities(startCall(LIST_BUDGET_MS));
-      const why = findUnsigned(authorities, source, minion);
-      if (why !== undefined) detail ??= `${who} would get no pillar: ${why}`;
+export const recipeLimit: Check = {
+  name: 'recipeLimit',
+  finds: 'too many recipes for one minion',
+  reads: 'minions',
+  async run(parts, subject) {
+    for await (const { who, count } of findGainsAbove(LIMITS.recipesPerMinion, parts, subject))
+      if (count > LIMITS.recipesPerMinion) return [tooMany(who, count)];
+    return [];
+  },
+};
+
+export const certificates: Check = {
+  name: 'certificates',
+  finds: 'a certificate that the CA refuses',
+  reads: 'minions',
+  async run(parts, subject) {
+    let authorities: readonly Authority[] | undefined;
+    for await (const { who, minion, gained } of findGainsAbove(0, parts, subject)) {
+      for (const source of gained.filter(({ recipe }) => recipe.type === 'certificate')) {
+        authorities ??= await parts.kms.listAuthorities(startCall(LIST_BUDGET_MS));
+        const why = findUnsigned(authorities, source, minion);
+        if (why === undefined) continue;
+        const detail = `${who} would get no pillar: ${why}`;
+        const summary = `${detail}. Nothing was written`;
+        const message = `${summary}. To write anyway, add --force (?force=true)`;
+        const error = new ColonnadeError('conflict', message, {
+          reason: 'breaks_certificates',
+          details: { summary },
+        });
+        return [{ detail, error }];
+      }
     }
-  }
-  if (detail === undefined) return [];
-  const summary = `${detail}. Nothing was written`;
-  const error = new ColonnadeError('conflict', `${summary}. To write anyway, add --force (?force=true)`, {
-    reason: 'breaks_certificates',
-    details: { summary },
-  });
-  return [{ check: 'certificates', isRefused: certificates === 'refuse', detail, error }];
+    return [];
+  },
+};
+
+/** Whether minions may get other scopes. */
+export function movesMinions(mutations: readonly Mutation[]): boolean {
+  return mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind));
+}
+
+/** Like `findGains`, but reads no minion unless the whole estate would have more than `fewest` recipes. */
+async function* findGainsAbove(fewest: number, { store, references }: CheckParts, subject: Subject) {
+  const { mutations } = subject;
+  let most = mutations.reduce((sum, one) => sum + recipesIn({ value: newValueOf(one) }).length, 0);
+  if (most === 0 && !movesMinions(mutations)) return;
+  if (most <= fewest && (await hasOutlines(store)))
+    for (const count of (await references()).recipes.values()) most += count;
+  if (most <= fewest) return;
+  const hidesMinions = ownNamesOf(subject) !== undefined;
+  await using view = await store.openView();
+  for await (const gain of findGains(view, await readChange(view, mutations)))
+    yield { ...gain, who: hidesMinions ? 'a minion' : keyOf(gain.minion) };
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
@@ -142,8 +154,8 @@ function textOf({ pillar, marker }: Source): string {
   return canonicalText([pillar.pillarenv, recipeOf(marker)]);
 }
 
-function tooMany(who: string, count: number): Omit<Fault, 'isRefused'> {
+function tooMany(who: string, count: number): Pick<Fault, 'detail' | 'error'> {
   const detail = `${who} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
-  return { check: 'recipes', detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };
+  return { detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };
 }

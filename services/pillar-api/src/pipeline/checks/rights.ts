@@ -13,9 +13,9 @@ import { pidOf, writtenPidOf } from '../../effects/mutated.ts';
 import type { Bookkeeping } from '../../estate/estate.ts';
 import type { Change, Door, Fault, Outcome, PillarChange } from '../../estate/pipeline-types.ts';
 import { isGenerated } from '../../generated/slots.ts';
-import { DOORS } from '../doors.ts';
+import { DOORS, refuses } from '../doors.ts';
+import { requireMemberships } from './new-rights.ts';
 import { type PlaceParts, requirePlaces } from './places.ts';
-import { requireMemberships } from './records.ts';
 
 export type RightsParts = PlaceParts & {
   store: Pick<EstateStore, 'getCollection' | 'getMinion'> & Access['tree'];
@@ -40,7 +40,7 @@ export async function requireChangeRights(
     if (pillar.before && unsealed.has(pillar.before.pid))
       await requireOn(principal, 'secret:reveal', pillar.before);
   }
-  const forced = DOORS[door].references === 'refuse' ? faults.find(isForcible) : undefined;
+  const forced = refuses(door, 'references') ? faults.find(isForcible) : undefined;
   if (forced !== undefined && !(await mayBreakMerges(principal, pillars))) throw asDenied(forced).error;
 }
 
@@ -116,9 +116,9 @@ async function requirePillar(
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
     if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
     else await requireOn(principal, 'pillar:write', side);
-    if (door === 'pillar') requireNamePermission(principal, side.name);
+    if (DOORS[door].saltNames === 'all') requireNamePermission(principal, side.name);
   }
-  if (after !== undefined && (door === 'git' || door === 'import'))
+  if (after !== undefined && DOORS[door].saltNames === 'written')
     requireNamePermission(principal, after.name);
 }
 

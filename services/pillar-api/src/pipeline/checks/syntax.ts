@@ -11,9 +11,14 @@ import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { newValueOf, pidOf, pillarAfter } from '../../effects/mutated.ts';
 import { requireUpgraded } from '../../estate/upgraded.ts';
 import { readRule } from '../../minions/membership/rule.ts';
+import type { Check, CheckParts } from './check.ts';
 
-/** @throws ColonnadeError `conflict` | `bus_unavailable` */
-export type SyntaxCheck = (mutations: readonly Mutation[]) => Promise<void>;
+export const syntax: Check = {
+  name: 'syntax',
+  finds: 'syntax that a running service of an earlier release cannot read',
+  reads: 'records',
+  run: ({ checkSyntax }, { mutations }) => checkSyntax(mutations).then(() => []),
+};
 
 type Ability = Parameters<typeof requireUpgraded>[1];
 type Store = Pick<EstateStore, 'getPillar'>;
@@ -21,12 +26,13 @@ type Store = Pick<EstateStore, 'getPillar'>;
 /** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
 const TRUSTED_MS = 10_000;
 
-export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>, store: Store): SyntaxCheck {
+/** The returned function throws ColonnadeError `conflict` | `bus_unavailable`. */
+export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>, store: Store): CheckParts['checkSyntax'] {
   const trustedUntilMs = new Map<Ability, number>();
   const isTrusted = (ability: Ability) => performance.now() < (trustedUntilMs.get(ability) ?? 0);
-  async function demand(ability: Ability, syntax: string | undefined): Promise<void> {
-    if (syntax === undefined) return;
-    await requireUpgraded(bus, ability, `cannot read ${syntax}`);
+  async function demand(ability: Ability, used: string | undefined): Promise<void> {
+    if (used === undefined) return;
+    await requireUpgraded(bus, ability, `cannot read ${used}`);
     trustedUntilMs.set(ability, performance.now() + TRUSTED_MS);
   }
   return async (mutations) => {

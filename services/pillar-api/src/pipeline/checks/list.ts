@@ -1,0 +1,19 @@
+import { certificateNames } from './certificate-names.ts';
+import type { Check } from './check.ts';
+import { references, schemas } from './effects.ts';
+import { rights } from './new-rights.ts';
+import { certificates, recipeLimit } from './recipes.ts';
+import { syntax } from './syntax.ts';
+import { validity } from './validity.ts';
+
+/** Every check, in order. If several refuse a change, the caller gets the error of the first. */
+export const CHECKS: readonly Check[] = [
+  rights,
+  validity,
+  syntax,
+  references,
+  schemas,
+  recipeLimit,
+  certificates,
+  certificateNames,
+];

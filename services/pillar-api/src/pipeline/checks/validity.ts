@@ -1,0 +1,57 @@
+import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contracts';
+import { claimsToDefine } from '@colonnade/policies';
+import { type Door, ofKind, type PillarChange } from '../../estate/pipeline-types.ts';
+import { checkDefinition } from '../../policies/check-definition.ts';
+import { DOORS, refuses } from '../doors.ts';
+import type { Check, CheckParts, Subject } from './check.ts';
+import { checkGrainReferences } from './grains.ts';
+import { checkOwnRecipes } from './recipes.ts';
+
+export const validity: Check = {
+  name: 'validity',
+  finds: 'an invalid policy, merge option or reference to a grain',
+  reads: 'records',
+  async run(parts, subject) {
+    for (const pillar of ofKind(subject.records, 'pillar')) {
+      try {
+        await checkValidity(parts, subject, pillar);
+      } catch (cause) {
+        if (subject.proposal === undefined || !(cause instanceof ColonnadeError) || cause.retryable)
+          throw cause;
+        // The pillar's technique has changed since it was proposed, or an earlier release stored the proposal.
+        const detail = `the proposed pillar ${pillar.after?.name} is invalid: ${cause.message}`;
+        const advice = 'Close the proposal, and propose again';
+        return [{ detail, error: new ColonnadeError(cause.code, `${detail}. ${advice}`, { cause }) }];
+      }
+    }
+    return [];
+  },
+};
+
+/** @throws ColonnadeError `value_invalid` | `unprocessable` */
+async function checkValidity(
+  { schemas }: CheckParts,
+  { door, actor, principal, findPillar }: Subject,
+  change: PillarChange,
+): Promise<void> {
+  const { after } = change;
+  if (after === undefined) return;
+  checkMergeOptions(after);
+  checkGrainReferences(after);
+  if (refuses(door, 'certificates')) checkOwnRecipes(change);
+  if (!mayDefinePolicy(door, change)) return;
+  const caller = principal?.rateKey ?? `user:${actor.name}`;
+  await checkDefinition({ store: { findPillar }, schemas, caller }, after);
+}
+
+/**
+ * Whether to validate a pillar as a policy definition. Pillars that predate policies may use the same names, and can
+ * still be edited, restored and imported.
+ */
+function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange): boolean {
+  if (after === undefined || hasOutline(after.value)) return false;
+  const isNewName = before?.name !== after.name;
+  if (!isNewName && before.value === after.value) return false;
+  if (!DOORS[door].reservesPolicyNames || isRestored) return claimsToDefine(after.name, after.value);
+  return isNewName || [before, after].some(({ value }) => claimsToDefine(after.name, value));
+}
