@@ -110,8 +110,8 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
 ): E {
   const outcome = (ended: EntryOutcome): void => {
     events.outcome(ended);
-    const { entry, request, code, durationMs, error, answer } = ended;
-    if (request === undefined) return;
+    const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
+    if (request === undefined || wasAnswered) return;
     const { minion_id: minionId, pillarenv } = request;
     outcomes.note({ master: entry.master, minionId, pillarenv, durationMs, code, error, answer });
   };

@@ -80,12 +80,12 @@ function requestTelemetry(
     'code',
   ]);
   return {
-    outcome({ entry, code, durationMs, error }: EntryOutcome) {
+    outcome({ entry, code, durationMs, error, wasAnswered }: EntryOutcome) {
       requests.inc({ code });
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
       const { master, id, deliveries } = entry;
-      noteFailure(master, code, error);
+      if (!wasAnswered) noteFailure(master, code, error);
       const facts = {
         code,
         master,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BRIDGE_EVENT, encodeText, zBridgeRequest } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
+import { notingBridge, type Outcomes } from '../outcomes.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
 import type { StoredReply } from './replies.ts';
 
@@ -22,29 +23,32 @@ function entryAt(startMs: number, ttlMs: number) {
     master: 'm1',
     id: `${startMs}-0`,
     data: Buffer.from(encodeText(zBridgeRequest, request)),
-    deliveries: 1,
   };
 }
 
 async function handle(
   startMs: number,
   ttlMs: number,
+  { deliveries = 1, isStored = true } = {},
 ): Promise<{ replies: StoredReply[]; outcomes: EntryOutcome[] }> {
   const replies: StoredReply[] = [];
   const outcomes: EntryOutcome[] = [];
-  await handleEntry(entryAt(startMs, ttlMs), {
-    budget: createByteBudget(1),
-    // Simulates a service that never responds.
-    answer: () => new Promise(() => {}),
-    recordRefusal: async () => {},
-    openSeal: async (_master, json) => ({ json }),
-    storeReply: async (reply) => {
-      replies.push(reply);
-      return true;
+  await handleEntry(
+    { ...entryAt(startMs, ttlMs), deliveries },
+    {
+      budget: createByteBudget(1),
+      // Simulates a service that never responds.
+      answer: () => new Promise(() => {}),
+      recordRefusal: async () => {},
+      openSeal: async (_master, json) => ({ json }),
+      storeReply: async (reply) => {
+        replies.push(reply);
+        return isStored;
+      },
+      nowMs: () => NOW_MS,
+      onOutcome: (outcome) => outcomes.push(outcome),
     },
-    nowMs: () => NOW_MS,
-    onOutcome: (outcome) => outcomes.push(outcome),
-  });
+  );
   return { replies, outcomes };
 }
 
@@ -66,4 +70,18 @@ for (const [what, startMs] of [
 test('an expired entry gets an error immediately', async () => {
   const { replies } = await handle(NOW_MS - 300, 200);
   assert.match(String(replies[0]?.text), /"code":"expired"/u);
+});
+
+test('a request that was taken over is no failure of the minion if its first merger answered in time', async () => {
+  const noted = async (startMs: number, deliveries: number) => {
+    const codes: string[] = [];
+    const outcomes: Partial<Outcomes> = { note: ({ code }) => void codes.push(code) };
+    const events = notingBridge({ outcome(_: EntryOutcome) {} }, outcomes as Outcomes);
+    for (const one of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
+      events.outcome(one);
+    return codes;
+  };
+  assert.deepEqual(await noted(NOW_MS, 2), []);
+  assert.deepEqual(await noted(NOW_MS - 300, 2), ['late'], 'the master has stopped waiting');
+  assert.deepEqual(await noted(NOW_MS, 1), ['late'], 'Redis has lost the request');
 });

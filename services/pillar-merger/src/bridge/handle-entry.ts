@@ -33,6 +33,8 @@ export type EntryOutcome = {
   /** Absent if the entry could not be read. */
   request?: BridgeRequest | undefined;
   answer?: MergeAnswer | undefined;
+  /** Set for a `late` entry that this merger took over, if its first merger answered after all. */
+  wasAnswered?: boolean;
 };
 
 export type HandleDeps = Answering & {
@@ -63,16 +65,9 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
     'merge',
     { kind: 'server', traceparent: read.request?.traceparent, attributes },
     async () => {
-      const { code, error, answer } = await reply(entry, read, receivedAtMs, deps);
-      deps.onOutcome({
-        entry,
-        code,
-        durationMs: performance.now() - startedMs,
-        error,
-        request: read.request,
-        answer,
-      });
-      return code;
+      const replied = await reply(entry, read, receivedAtMs, deps);
+      deps.onOutcome({ ...replied, entry, durationMs: performance.now() - startedMs, request: read.request });
+      return replied.code;
     },
     (code) => (code === 'ok' ? undefined : code),
   );
@@ -99,7 +94,7 @@ async function reply(
   { request, fault, seal }: ReadEntry,
   receivedAtMs: number,
   deps: HandleDeps,
-): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer'>> {
+): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer' | 'wasAnswered'>> {
   using reservation = deps.budget.open();
   let answer: MergeAnswer | undefined;
   const attempt = async (): Promise<string> => {
@@ -120,7 +115,10 @@ async function reply(
     const stored = await inSpan('redis reply', { kind: 'client' }, () =>
       deps.storeReply({ ...timesOf(entry, request, deps), text: seal?.(text) ?? text }),
     );
-    if (!stored) return { code: 'late', error };
+    if (!stored) {
+      const isInTime = leftOf(entry, ttlOf(request), deps.nowMs()) > 0;
+      return { code: 'late', error, wasAnswered: entry.deliveries > 1 && isInTime };
+    }
     return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
   } catch (thrown) {
     return { code: 'lost', error: toColonnadeError(thrown) };
