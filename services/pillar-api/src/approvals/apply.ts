@@ -56,7 +56,7 @@ export async function prepareApply(
   });
 
   const atMs = Date.now();
-  const written = nameChanges(await describeChanges(estate.store, content.mutations));
+  const written = nameChanges(await describeChanges(estate.store, outcome?.records ?? []));
   const applied = endProposal({ ...proposal, ...written }, 'applied', by);
   const end = putProposal(applied, { type: 'proposal.applied', by });
   const required = new Set(

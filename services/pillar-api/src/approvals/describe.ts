@@ -1,59 +1,28 @@
 import { type ChangeRow, nameScope, readOutline } from '@colonnade/contracts';
-import {
-  deferredOf,
-  type EstateStore,
-  type Mutation,
-  namedCollections,
-  type PillarDraft,
-} from '@colonnade/estate-store';
+import { type EstateStore, namedCollections, type PillarDraft } from '@colonnade/estate-store';
 import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
-import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
 import { nameEnv } from '../estate/name-env.ts';
+import type { PillarChange, RecordChange } from '../estate/pipeline-types.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import { type Compared, changeRows, moveRow } from '../git/change-rows.ts';
 import { collectionForm, pillarForm } from '../git/file-form.ts';
 import { findReplacedSecrets, type Replaced } from '../git/replaced-secrets.ts';
-import { keyOf, type MinionKey } from '../minions/reach.ts';
+import { keyOf } from '../minions/reach.ts';
 
-type Store = Pick<
-  EstateStore,
-  | 'getPillar'
-  | 'getVersion'
-  | 'getCollection'
-  | 'getMinion'
-  | 'getMaster'
-  | 'getRepository'
-  | 'getProtection'
-  | 'getInventory'
-  | 'getSchema'
->;
+type Store = Pick<EstateStore, 'getVersion'>;
 
 /** `isSecret` is true if the change may give the record's secrets new values. */
 type Described = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
 
-/**
- * Describes how the mutations would change the current records. Values are shown in their file form, so they contain no
- * secrets.
- */
-export async function describeChanges(store: Store, mutations: readonly Mutation[]): Promise<ChangeRow[]> {
+/** Describes changed records. Values are shown in their file form, so they contain no secrets. */
+export async function describeChanges(store: Store, records: readonly RecordChange[]): Promise<ChangeRow[]> {
   const rows: ChangeRow[] = [];
-  for (const mutation of mutations) {
-    if (mutation.kind.startsWith('pillar.')) rows.push(...(await describePillarMutation(store, mutation)));
-    else rows.push(...(await compare(store, mutation)).flatMap(rowsOf));
+  for (const record of records) {
+    if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record)));
+    else if (record.kind !== 'history') rows.push(...rowsOf(compare(record)));
   }
   return rows;
-}
-
-async function compare(store: Store, mutation: Mutation): Promise<Described[]> {
-  if (mutation.kind !== 'schema.put' && mutation.kind !== 'schema.delete')
-    return await compareRecord(store, mutation);
-  const is = mutation.kind === 'schema.put' ? mutation.record : undefined;
-  const was = await store.getSchema(mutation.kind === 'schema.put' ? mutation.record.id : mutation.id);
-  const [before, after] = [was, is].map((one) => one && outlineOf(schemaForm(one)));
-  const { collectionId: id, name } = is ?? was ?? {};
-  const scope = id === undefined ? 'base' : nameScope({ kind: 'collection', id });
-  return [{ kind: 'schema', scope, name, before, after }];
 }
 
 /**
@@ -78,22 +47,15 @@ function visibleRows({ replaced = [], ...compared }: Described): ChangeRow[] {
 }
 
 /** A purge, restore or unseal is named in the row's path, because released clients reject any other `op`. */
-async function describePillarMutation(store: Store, mutation: Mutation): Promise<ChangeRow[]> {
-  const pid = pidOf(mutation);
-  const before = pid === undefined ? undefined : await store.getPillar(pid);
-  if (mutation.kind === 'pillar.purge') {
-    // A deleted pillar can be purged too.
-    const last = before ?? (await store.getVersion(mutation.pid));
-    return describePillar(last, undefined).map((row) => ({ ...row, path: `${row.path} (purge)` }));
-  }
-  if (mutation.kind === 'pillar.restore')
-    return describePillar(before, pillarAfter(mutation, before)).map((row) => ({
-      ...row,
-      path: `${row.path} (restore)`,
-    }));
-  const deferred = deferredOf(mutation);
-  if (deferred?.step !== 'unseal' || before === undefined)
-    return describePillar(before, pillarAfter(mutation, before));
+async function describeWithVerb(
+  store: Store,
+  { id, before, after, isPurged, isRestored, deferred }: PillarChange & { id: string },
+): Promise<ChangeRow[]> {
+  const named = (verb: string) => (row: ChangeRow) => ({ ...row, path: `${row.path} (${verb})` });
+  // A deleted pillar can be purged too.
+  if (isPurged) return describePillar(before ?? (await store.getVersion(id)), undefined).map(named('purge'));
+  if (isRestored) return describePillar(before, after).map(named('restore'));
+  if (deferred?.step !== 'unseal' || before === undefined) return describePillar(before, after);
   const path = `${writeReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
   return [{ op: 'update', kind: 'pillar', scope: nameEnv(before.pillarenv), path, secret: true }];
 }
@@ -130,64 +92,40 @@ export function hasOtherSecrets(was: PillarDraft | undefined, is: PillarDraft): 
   return (was === undefined ? '' : secretsOf(was)) !== secretsOf(is);
 }
 
-async function compareRecord(store: Store, mutation: Mutation): Promise<Described[]> {
-  const [kind = ''] = mutation.kind.split('.');
-  const { id = '', master } = ('record' in mutation ? mutation.record : mutation) as Partial<MinionKey>;
-  const sides = await readSides(store, mutation, { id, master: master ?? '' });
-  if (sides === undefined) return [];
+function compare(record: RecordChange): Described {
+  const { kind, id, master } = record;
   const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : keyOf({ master, id })}`;
-  return [{ kind, scope, before: sides[0], after: sides[1] }];
-}
-
-type Sides = readonly [before: Value | undefined, after: Value | undefined];
-
-/** Returns undefined if the mutation changes nothing that a reviewer needs to see. */
-async function readSides(
-  store: Store,
-  mutation: Mutation,
-  { master, id }: MinionKey,
-): Promise<Sides | undefined> {
-  const record = 'record' in mutation ? mutation.record : undefined;
-  const fieldsOf = (before: object | undefined, ...names: string[]): Sides => [
-    before && pick(before, names),
-    record && pick(record, names),
-  ];
-  switch (mutation.kind) {
-    case 'collection.put':
-    case 'collection.rule':
-    case 'collection.delete': {
-      const before = await store.getCollection(id);
-      const after = collectionAfter(mutation, before);
-      return [before && collectionForm(before), after && collectionForm(after)];
+  const as = <R>(
+    { before, after }: { before: R | undefined; after: R | undefined },
+    show: (side: R) => Value,
+  ) => ({
+    kind,
+    scope,
+    before: before && show(before),
+    after: after && show(after),
+  });
+  const fields = (...names: string[]) => as<object>(record, (side) => pick(side, names));
+  switch (record.kind) {
+    case 'schema': {
+      const { collectionId, name } = record.after ?? record.before ?? {};
+      const of = collectionId === undefined ? 'base' : nameScope({ kind: 'collection', id: collectionId });
+      return { ...as(record, (side) => outlineOf(schemaForm(side))), scope: of, name };
     }
-    case 'minion.put':
-    case 'minion.delete': {
-      const before = await store.getMinion(master, id);
-      return [
-        before && [...namedCollections(before)],
-        mutation.kind === 'minion.put' ? [...mutation.record.collections] : undefined,
-      ];
-    }
-    case 'inventory.put':
-      return [(await store.getInventory(master, id))?.facts, mutation.record.facts];
-    case 'master.put':
-      return fieldsOf(await store.getMaster(id), 'envs', 'onUnknownMinion', 'serve');
-    case 'repository.put':
-    case 'repository.delete':
-      return fieldsOf(await store.getRepository(id), 'owns', 'trusts');
-    case 'protection.put':
-    case 'protection.delete':
-      return fieldsOf(await store.getProtection(id), ...PROTECTION_FIELDS);
-    case 'authority.rotate':
-      return [fromPlain({ step: mutation.step }), fromPlain({ step: mutation.step + 1 })];
-    case 'minion.ruled':
-    case 'repository.applied':
-    case 'scope.requireUnchanged':
-      return undefined;
-    default:
-      // Templates, tasks and services get here only through an emergency import, whose record just lists their names.
-      return [null, null];
+    case 'collection':
+      return as(record, collectionForm);
+    case 'minion':
+      return as(record, (side) => [...namedCollections(side)]);
+    case 'repository':
+      return fields('owns', 'trusts');
+    case 'protection':
+      return fields(...PROTECTION_FIELDS);
+    case 'authority':
+      return fields('step');
   }
+  if (record.kind === 'inventory' && record.after) return as(record, ({ facts }) => facts);
+  if (record.kind === 'master' && record.after) return fields('envs', 'onUnknownMinion', 'serve');
+  // The rest are only named. Templates, tasks and services get here through an emergency import.
+  return { kind, scope, before: null, after: null };
 }
 
 const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];

@@ -1,7 +1,5 @@
 import { BOOTSTRAP_SUB, type SignInSettings } from '@colonnade/contracts';
 import {
-  deferredOf,
-  type Mutation,
   type PillarDraft,
   type PillarRecord,
   type ProtectionRecord,
@@ -11,9 +9,10 @@ import { canonicalText } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
 import { isLive, isSignIn } from '../auth/api-token.ts';
 import { holderOf } from '../auth/person.ts';
-import { pidOf, pillarAfter, reachesMinions } from '../effects/mutated.ts';
+import { reachesMinions } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
 import { nameEnv } from '../estate/name-env.ts';
+import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
 import { sourcesIn } from '../generated/slots.ts';
 import { isInList, pillarForm } from '../git/file-form.ts';
 import { nameSuppliers } from '../git/file-secrets.ts';
@@ -37,34 +36,29 @@ const PURGES_HISTORY =
 export async function notesOnProposal(
   parts: Parts,
   { fileSecrets, planned, renames, repository }: Proposal,
-  mutations: readonly Mutation[],
+  records: readonly RecordChange[],
 ): Promise<string[]> {
   const { store } = parts.estate;
   const notes = new Set(renames);
   for (const name of nameSuppliers(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
-  for (const one of mutations) {
-    if (one.kind === 'authority.rotate')
+  for (const { kind, id, before, after } of records) {
+    if (kind === 'authority')
       notes.add('All certificates from this CA will be reissued. The effects do not show this.');
-    if (one.kind === 'protection.put' || one.kind === 'protection.delete') {
-      const [id, after] = one.kind === 'protection.put' ? [one.record.id, one.record] : [one.id, undefined];
-      for (const note of await notesOnCoverage(store, id, await store.getProtection(id), after))
-        notes.add(note);
-    }
-    if (one.kind === 'protection.put') {
-      const { createdTick = Number.POSITIVE_INFINITY } = (await store.getProtection(one.record.id)) ?? {};
-      for (const note of await notesOnProtection(parts, { ...one.record, createdTick })) notes.add(note);
-    }
-    const pid = pidOf(one);
-    const before = pid === undefined ? undefined : await store.getPillar(pid);
-    const pillar = pillarAfter(one, before) ?? before;
-    if (one.kind === 'pillar.purge') notes.add(PURGE);
-    if (one.kind === 'pillar.update' && one.purgesHistory) notes.add(PURGES_HISTORY);
-    const deferred = deferredOf(one);
+    if (kind !== 'protection') continue;
+    for (const note of await notesOnCoverage(store, id, before, after)) notes.add(note);
+    const createdTick = before?.createdTick ?? Number.POSITIVE_INFINITY;
+    for (const note of after ? await notesOnProtection(parts, { ...after, createdTick }) : [])
+      notes.add(note);
+  }
+  for (const { before, after, deferred, isPurged, purgesHistory } of ofKind(records, 'pillar')) {
+    const pillar = after ?? before;
+    if (isPurged) notes.add(PURGE);
+    if (purgesHistory) notes.add(PURGES_HISTORY);
     if (deferred !== undefined)
       notes.add(deferred.step === 'move' ? MOVE : noteOnUnseal(deferred.except ?? []));
-    else if (repository !== undefined && one.kind === 'pillar.update' && before && pillar)
-      for (const note of notesOnPlainValues(before, pillar)) notes.add(note);
+    else if (repository !== undefined && before && after)
+      for (const note of notesOnPlainValues(before, after)) notes.add(note);
     if (!recipesOf(pillar, fileSecrets?.reused).isSubsetOf(recipesOf(before))) notes.add(GENERATED);
     if (pillar !== undefined && !reachesMinions(pillar))
       notes.add(pillar.tgtType === 'minion' ? GENERATED : OF_TASKS);
@@ -74,7 +68,7 @@ export async function notesOnProposal(
 }
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
-function notesOnPlainValues(before: PillarRecord, after: PillarDraft): string[] {
+function notesOnPlainValues(before: PillarDraft, after: PillarDraft): string[] {
   const { form } = pillarForm(after);
   return secretsIn(pillarForm(before).form)
     .filter(({ path }) => !isInList(path) && typeof (fieldAt(form, path) ?? null) !== 'object')

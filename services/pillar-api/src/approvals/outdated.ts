@@ -18,6 +18,7 @@ import type { Estate } from '../estate/estate.ts';
 import { nameEnv } from '../estate/name-env.ts';
 import type { Content } from '../estate/pipeline-types.ts';
 import { keyOf } from '../minions/reach.ts';
+import { compareRecords } from '../pipeline/records.ts';
 import { describeChanges, describePillar } from './describe.ts';
 import { readEmergencyIds } from './emergencies.ts';
 import { type Proposal, viewProposal } from './proposal.ts';
@@ -51,20 +52,21 @@ export async function viewCurrent(store: Store, proposal: Proposal): Promise<Pro
  * @param readsAll whether a pillar's current version may stand in for one that the history has lost. It may have moved
  * to a place that others cannot read
  */
-export function describeOutdated(
+export async function describeOutdated(
   store: Store,
   { mutations }: Content,
   readsAll: boolean,
 ): Promise<ChangeRow[]> {
-  const ticks = new Map(
-    mutations.map((one) => [pidOf(one), 'expectTick' in one ? one.expectTick : undefined]),
-  );
-  const getPillar = async (pid: string) => {
-    const base = await store.getVersion(pid, ticks.get(pid) ?? 0);
-    if (base === undefined || base.purged) return readsAll ? await store.getPillar(pid) : undefined;
-    return base.op === 'delete' ? undefined : base;
-  };
-  return describeChanges({ ...store, getPillar }, mutations);
+  const pillars = new Map<string, PillarRecord | undefined>();
+  for (const one of mutations) {
+    const pid = pidOf(one);
+    if (pid === undefined) continue;
+    const base = await store.getVersion(pid, ('expectTick' in one && one.expectTick) || 0);
+    if (base === undefined || base.purged)
+      pillars.set(pid, readsAll ? await store.getPillar(pid) : undefined);
+    else if (base.op !== 'delete') pillars.set(pid, base);
+  }
+  return await describeChanges(store, await compareRecords(store, mutations, { pillars }));
 }
 
 /**

@@ -142,7 +142,7 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
 test('a proposal warns of drift only if a repository owns its pillar', async () => {
   await using owned = new AsyncDisposableStack();
   const { store } = await openEstate(owned);
-  const warnings = () => warnOfDrift(store, [{ kind: 'pillar.create', record: SECRET }]);
+  const warnings = () => warnOfDrift(store, [{ before: undefined, after: SECRET }]);
   assert.deepEqual(await warnings(), []);
   const record = { id: 'main', owner: 'admin', owns: [{ kind: 'all' } as const], trusts: [] };
   await store.write({

@@ -107,6 +107,8 @@ export type PillarChange = Sides<PillarDraft> & {
   isRestored?: boolean;
   /** The pillar is deleted along with its history. If it was deleted earlier, `before` is undefined too. */
   isPurged?: boolean;
+  /** The pillar's earlier values are removed from its history. */
+  purgesHistory?: boolean | undefined;
   /** A step that is left to whoever applies the proposal. Until then, `after` has a placeholder for a value. */
   deferred?: Deferred | undefined;
 };
@@ -122,7 +124,7 @@ export type RecordChange = { id: string; master?: string | undefined } & (
   | ({ kind: 'inventory' } & Sides<Pick<InventoryRecord, 'master' | 'id' | 'facts'>>)
   | ({ kind: 'master' } & Sides<Omit<MasterRecord, 'tick'>>)
   | ({ kind: 'schema' } & Sides<Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>>)
-  | ({ kind: 'protection' } & Drafted<ProtectionRecord>)
+  | ({ kind: 'protection' } & Sides<ProtectionRecord, Omit<ProtectionRecord, 'createdTick' | 'tick'>>)
   | ({ kind: 'repository' } & Drafted<RepositoryRecord>)
   | ({ kind: 'task' } & Drafted<TaskRecord>)
   | ({ kind: 'template' } & Drafted<TemplateRecord>)

@@ -1,24 +1,20 @@
 // Tells whether a write outside git makes a repository's files drift.
 import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
-import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import type { EstateStore } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
-import { pidOf, pillarAfter } from '../effects/mutated.ts';
 import type { PillarChange } from '../estate/pipeline-types.ts';
 import { pillarForm } from './file-form.ts';
 import { createOwnership } from './ownership.ts';
 
-type Store = Pick<EstateStore, 'getPillar' | 'getBranch' | 'listRepositories'>;
+type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
 type Warning = NonNullable<PlanOutcome['warnings']>[number];
 
 const MOST_CHECKED = 100;
 
 /** Warns once for each repository that owns a changed pillar. Only the first `MOST_CHECKED` changes are checked. */
-export async function warnOfDrift(store: Store, mutations: readonly Mutation[]): Promise<Warning[]> {
+export async function warnOfDrift(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
-  for (const mutation of mutations.filter(({ kind }) => kind.startsWith('pillar.')).slice(0, MOST_CHECKED)) {
-    const pid = pidOf(mutation);
-    const before = pid === undefined ? undefined : await store.getPillar(pid);
-    const after = pillarAfter(mutation, before);
+  for (const { before, after } of pillars.slice(0, MOST_CHECKED)) {
     const [pillar, owner] = [after ?? before, await findOwner(store, { before, after })];
     if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
     const { pillarenv, name } = pillar;

@@ -64,7 +64,8 @@ export async function compareRecords(
         const before = one.kind === 'pillar.create' ? undefined : pillars.get(named.id);
         const how = { isRestored: one.kind === 'pillar.restore', isPurged: one.kind === 'pillar.purge' };
         const after = pillarAfter(one, before);
-        return { kind: 'pillar', ...named, before, after, ...how, deferred: deferredOf(one) };
+        const purgesHistory = 'purgesHistory' in one && one.purgesHistory;
+        return { kind: 'pillar', ...named, before, after, ...how, purgesHistory, deferred: deferredOf(one) };
       }
       case 'pillar.purgeHistory':
         return { kind: 'history', id: one.pid, before: undefined, after: undefined };

@@ -130,12 +130,12 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
-      const mutations = planned.outcome?.mutations ?? [];
+      const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
       const changes = planned.outcome
-        ? await describeChanges(estate.store, mutations)
+        ? await describeChanges(estate.store, records)
         : await describeOutdated(estate.store, planned.content, readsAll(input.principal));
       const notes = readsAll(input.principal)
-        ? [...(await notesOnProposal(parts, proposal, mutations)), ...(planned.facts?.notes ?? [])]
+        ? [...(await notesOnProposal(parts, proposal, records)), ...(planned.facts?.notes ?? [])]
         : [];
       if (!planned.outcome && readsAll(input.principal))
         notes.push(...(await notesOnOutdated(estate.store, planned.content)));
@@ -150,7 +150,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const shown = viewOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
       const drift =
-        shown && proposal.repository === undefined ? await warnOfDrift(estate.store, mutations) : [];
+        shown && proposal.repository === undefined ? await warnOfDrift(estate.store, pillars) : [];
       const outcome = shown && {
         ...shown,
         warnings: drift.length === 0 ? shown.warnings : [...drift, ...(shown.warnings ?? [])],
