@@ -119,6 +119,19 @@ describe("a preview's request to a merger", () => {
     assert.equal(asked.length, before, 'no merger was asked');
   });
 
+  test('a preview says why its changes could not be saved', async () => {
+    const warningsOf = async (...changes: object[]) => {
+      const answer = await preview({ changes });
+      assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
+      return plain(answer).warnings;
+    };
+    const recipes = [{ type: 'password' }, { type: 'password', per: 'minion' }];
+    const outline = [{ '!secret': SECRET }, ...recipes.map((one) => ({ '!generate': one }))];
+    assert.equal(await warningsOf(set('fields', { outline }), set('sealed', { value: SECRET })), undefined);
+    const grain = set('site', { outline: { '!ref': 'colonnade:grains' } });
+    assert.match(String(await warningsOf(grain)), /^saving this would be refused: site: name one grain/u);
+  });
+
   test('past scopes that are too large are rejected with a suggested alternative', async () => {
     const answer = await preview({ at: 1, values: 'omit' });
     assertProblem(answer, 422, 'unprocessable', 'at');

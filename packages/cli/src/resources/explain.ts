@@ -65,6 +65,7 @@ export const explain = defineCommand({
     const explanation = await (changes === undefined && collections === undefined
       ? api.call('GET /explain', { query: { ...asked, at: at?.toString() } })
       : api.call('POST /explain/preview', { body: { ...asked, changes, collections } }));
+    for (const warning of explanation.warnings ?? []) session.out.note(`warning: ${warning}`);
     await showLines(session, explanation, (found) =>
       explanationLines(session.isForPerson ? withoutOwners(found) : found, name, {
         showsLayers: options.layers,

@@ -18,7 +18,7 @@ const ARGS = {
 } as const;
 const OPTIONS = {
   collection: { value: 'ID', repeat: true, required: true, help: 'a collection; repeatable' },
-  'dry-run': { help: 'only list the changes, without checking them' },
+  'dry-run': { help: 'only list and check the changes' },
   ...LOSS_OPTION,
 } as const;
 const ADD_OPTIONS = {
@@ -139,6 +139,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
       );
     await writeAll(session, changes, model !== undefined);
   }
+  if (dryRun) await checkAll(session, changes);
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
 }
@@ -200,17 +201,39 @@ async function writeAll(session: Session, changes: readonly Change[], isCopy: bo
   }
 }
 
+/** Stops at the first refusal, as the writes would. It is only a warning, because someone else may make the change. */
+async function checkAll(session: Session, changes: readonly Change[]): Promise<void> {
+  using progress = createProgress();
+  for (const [done, one] of changes.entries()) {
+    progress.say(`${done} of ${quantity(changes.length, 'minion')} checked`);
+    try {
+      const { warnings = [] } = await write(session, one, { dry_run: 'true' });
+      for (const warning of warnings) session.out.note(`warning: ${one.id}: ${warning}`);
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
+      const isOlder = thrown.code === 'unprocessable' && thrown.message.includes('dry_run');
+      const refusal = `the command would stop at ${one.id}: ${thrown.message}`;
+      return session.out.note(`warning: ${isOlder ? 'this server cannot check a dry run' : refusal}`);
+    }
+  }
+}
+
 /** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
-async function write(session: Session, one: Change): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
+async function write(
+  session: Session,
+  one: Change,
+  query?: { dry_run: 'true' },
+): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
   try {
     return await session.api().call('PUT /masters/:master/minions/:id', {
       params: { master: one.master, id: one.id },
+      query: query ?? {},
       body: { collections: one.after },
       headers: conditionOn(one.etag),
     });
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
     await sleep(1000, undefined, { signal: session.signal });
-    return await write(session, one);
+    return await write(session, one, query);
   }
 }

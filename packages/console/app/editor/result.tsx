@@ -41,6 +41,9 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
   return (
     <div class="result" aria-busy={then.isStale}>
       <h4>{hostOf(minion.minion_id)} would get</h4>
+      {then.data?.warnings?.map((warning) => (
+        <p class="faint">Warning: {warning}</p>
+      ))}
       {after && now.data && (
         <>
           {after.winner.change === undefined && after.merge === undefined && (

@@ -72,6 +72,8 @@ export type ExplainedField = z.infer<typeof zExplainedField>;
  * The response to `GET /explain` and `POST /explain/preview`: the merger's explanation, plus history from pillar-api.
  */
 export const zExplained = zExplanation.extend({
+  /** For unsaved changes: why saving them would be refused, and the warnings that it would give. */
+  warnings: z.array(z.string()).optional(),
   /** With `at`: the clock at which the pillars were read. Tasks are read at `clock`. */
   at: int().optional(),
   /** Set with `at`: the gaps in the history of memberships and collections at that clock. */

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   checkMergeOptions,
@@ -8,7 +9,7 @@ import {
   readOutline,
   type UnsavedChange,
 } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { checkSent, readRecipe, requireOutlinePlace } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import { mapMarkers, markerOf, outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
@@ -27,8 +28,7 @@ export type FindPillar = (
 export type SupposedChange = UnsavedChange & { value: Value | undefined; outline?: Value };
 
 /**
- * Resolves a preview's changes as if they had been saved. Rejects whatever a real write would, except that it checks
- * neither permissions nor names that are special to Salt.
+ * Resolves a preview's changes as if they had been saved. Rejects those that could not be merged.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `unknown_master` | `unknown_minion`, naming the change
  */
 export async function supposeChanges(
@@ -47,6 +47,23 @@ export async function supposeChanges(
     supposed.set(key, one);
   }
   return [...supposed.values()];
+}
+
+/** Returns the mutations that would save these changes, with placeholders for their secrets. */
+export async function mutationsOf(
+  store: Pick<EstateStore, 'findPillar'>,
+  changes: readonly SupposedChange[],
+): Promise<Mutation[]> {
+  const mutations: Mutation[] = [];
+  for (const { op, tgt_type: tgtType, tgt_id: tgtId, pillarenv, name, ...content } of changes) {
+    const written = { value: content.outline ?? content.value ?? null, isSecret: content.is_secret };
+    const { pid, tick: expectTick } = (await store.findPillar(tgtType, tgtId, name, pillarenv)) ?? {};
+    const record = { pid: randomUUID(), tgtType, tgtId, pillarenv, name, ...written };
+    if (op === 'delete') mutations.push({ kind: 'pillar.delete', pid: pid ?? record.pid, expectTick });
+    else if (pid === undefined) mutations.push({ kind: 'pillar.create', record });
+    else mutations.push({ kind: 'pillar.update', pid, expectTick, ...written });
+  }
+  return mutations;
 }
 
 /** @throws ColonnadeError `unprocessable` */

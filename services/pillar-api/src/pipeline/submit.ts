@@ -51,19 +51,30 @@ export function createEstate(given: Parts): Estate {
   async function preview(change: Change): Promise<Outcome> {
     const checked = await checkRecords(parts, change);
     // Only the store can tell whether the records that a proposal touches have changed since it was made.
-    const tried = change.proposal && (await tryOut(store, change, checked, {})).protections;
+    const tried = change.proposal && (await findHeld(change, checked));
     const outcome = await checkMinions(parts, change, checked);
-    if (tried !== undefined)
-      return { ...outcome, held: (await store.listProtections()).filter(({ id }) => tried.includes(id)) };
+    if (tried !== undefined) return { ...outcome, held: tried };
     if (!change.showsEffects) return outcome;
     const { held, faults } = await predictHolds(store, outcome, withRuled(outcome));
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
+  }
+
+  async function rehearse(change: Change): Promise<Outcome> {
+    const outcome = await evaluate(parts, change, false);
+    requirePassed(outcome);
+    return { ...outcome, held: await findHeld(change, outcome) };
+  }
+
+  async function findHeld(change: Change, outcome: Outcome): Promise<Outcome['held']> {
+    const { protections } = await tryOut(store, change, outcome, {});
+    return (await store.listProtections()).filter(({ id }) => protections.includes(id));
   }
 
   const estate: Estate = {
     store,
     submit,
     preview,
+    rehearse,
     openStage() {
       const stage = openStage(store);
       return { ...stage, add: (some) => parts.checkSyntax(some).then(() => stage.add(some)) };

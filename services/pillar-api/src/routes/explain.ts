@@ -1,8 +1,14 @@
 import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
+import { foretell } from '../estate/foretell.ts';
 import { refuse } from '../estate/refuse.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
-import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
+import {
+  mutationsOf,
+  requireCollections,
+  type SupposedChange,
+  supposeChanges,
+} from '../explain/supposed-changes.ts';
 import { placeAfterMove } from '../explain/supposed-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
@@ -43,8 +49,11 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       if (moved && (at !== undefined || collections || withRules))
         throw refuse('moved', 'cannot be combined with at, collections or with_rules');
       if (collections !== undefined) await requireCollections(estate.store, collections);
-      const suppose = (find: Parameters<typeof supposeChanges>[1]) =>
-        supposeChanges(estate.store, find, changes, principal.sub);
+      let supposed: readonly SupposedChange[] = [];
+      const suppose = async (find: Parameters<typeof supposeChanges>[1]) => {
+        supposed = await supposeChanges(estate.store, find, changes, principal.sub);
+        return supposed;
+      };
       const ruled = withRules
         ? await previewMemberships(estate.store, rest.master, rest.minion_id, collections)
         : undefined;
@@ -57,7 +66,15 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       const found = await (at === undefined
         ? explainNow(depsOf(call), asked, suppose)
         : explainPast(depsOf(call), asked, suppose, at));
-      return answer(rest, { ...found, ...(ruled?.byRule && { rule_collections: [...ruled.byRule] }) });
+      // Nothing can be saved in the past.
+      const mutations = at === undefined ? await mutationsOf(estate.store, supposed) : [];
+      const told =
+        mutations.length > 0 && (await foretell(estate, principal.sub, { door: 'pillar', mutations }));
+      return answer(rest, {
+        ...found,
+        ...told,
+        ...(ruled?.byRule && { rule_collections: [...ruled.byRule] }),
+      });
     }),
   ];
 }

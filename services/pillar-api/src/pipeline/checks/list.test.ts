@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { after, test } from 'node:test';
+import { ColonnadeError, rootTarget, startCall } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../../test/support/temp.ts';
+import { type Principal, rightsOf } from '../../auth/authenticate.ts';
+import { importEstate } from '../../bulk/import.ts';
+import { createReferenceCache } from '../../effects/reference-cache.ts';
+import { foretell } from '../../estate/foretell.ts';
+import { actorNamed, type Change, type Door, ofKind } from '../../estate/pipeline-types.ts';
+import { readChanges } from '../../estate/read-snapshot.ts';
+import { type PlanAsk, type PlanParts, planFiles } from '../../git/plan.ts';
+import { DOORS } from '../doors.ts';
+import { createEstate } from '../submit.ts';
+import type { Check } from './check.ts';
+import { CHECKS } from './list.ts';
+
+// This is the new check's file...
+const names: Check = {
+  name: 'names',
+  finds: 'a name that is forbidden or unwise',
+  reads: 'records',
+  async run(_, { records }) {
+    const written = [...ofKind(records, 'pillar'), ...ofKind(records, 'collection')];
+    return written.flatMap(({ after }) => {
+      const detail = `${after?.name} is a bad name`;
+      if (after?.name === 'forbidden') return { detail, error: new ColonnadeError('unprocessable', detail) };
+      return after?.name.startsWith('unwise') ? { detail } : [];
+    });
+  },
+};
+// ...and this stands for its line in list.ts.
+(CHECKS as Check[]).push(names);
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const store = owned.use(
+  await openSqliteStore({ path: `${owned.use(await tempDir('checks')).path}/estate.sqlite` }),
+);
+const given = {
+  store,
+  references: createReferenceCache(store),
+  newCall: () => startCall(60_000),
+  checkSyntax: async () => {},
+  createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
+  onWritten() {},
+};
+const estate = createEstate(given as unknown as Parameters<typeof createEstate>[0]);
+const parts = { ...given, estate } as unknown as PlanParts;
+const actor = actorNamed('ann');
+const principal = { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
+const { signal } = new AbortController();
+const REFUSAL = /forbidden is a bad name/u;
+
+function create(door: Door, name: string): Change {
+  const record = { pid: name, ...rootTarget, name, value: 1n, isSecret: false };
+  const mutations: Mutation[] = [{ kind: 'pillar.create', record }];
+  return { door, actor, mutations };
+}
+
+test('a new check refuses and warns at every door, also in a stored proposal', async () => {
+  for (const door of Object.keys(DOORS) as Door[]) {
+    await assert.rejects(estate.submit(create(door, 'forbidden')), REFUSAL, door);
+    await assert.rejects(estate.submit({ ...create(door, 'forbidden'), proposal: {} }), REFUSAL, door);
+    const [unwise, warnings] = [create(door, `unwise-${door}`), [`unwise-${door} is a bad name`]];
+    const proposed = await estate.preview({ ...unwise, proposal: {}, showsEffects: true });
+    assert.deepEqual(
+      proposed.warnings.map(({ detail }) => detail),
+      warnings,
+    );
+    assert.deepEqual((await estate.submit(unwise)).warnings, warnings);
+    assert.ok(await store.getPillar(`unwise-${door}`));
+  }
+  assert.equal(await store.getPillar('forbidden'), undefined);
+});
+
+test('a new check applies to previews', async () => {
+  await assert.rejects(estate.rehearse(create('pillar', 'forbidden')), REFUSAL);
+  assert.deepEqual(await foretell(estate, 'ann', create('pillar', 'forbidden')), {
+    warnings: ['saving this would be refused: forbidden is a bad name'],
+  });
+});
+
+test('a new check sees the pillars and the other records of an import', async () => {
+  const send = (record: object) => {
+    const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
+    const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
+    return importEstate(parts, { stream, format: 'json', principal, actor, signal, ...flags });
+  };
+  for (const record of [
+    { kind: 'pillar', tgt_type: 'root', value: 1 },
+    { kind: 'collection', id: 'imported' },
+  ]) {
+    await assert.rejects(send({ ...record, name: 'forbidden' }), REFUSAL);
+    const { warnings } = await send({ ...record, name: 'unwise' });
+    assert.deepEqual(warnings, [{ line: 1, detail: 'unwise is a bad name' }]);
+  }
+});
+
+test('a new check sees the pillars and the other records of a plan', async () => {
+  const plan = async (record: object) => {
+    const head = {
+      kind: 'head',
+      records: 1,
+      seen: (await readChanges(store)).clock.tick,
+      max_deletions: 100,
+    };
+    const ask = { head, records: [{ line: 2, record }], principal, actor, signal };
+    return (await planFiles(parts, ask as unknown as PlanAsk)).report;
+  };
+  for (const record of [
+    { kind: 'pillar', scope: { kind: 'env', id: 'base' }, form: 1n, hidden: false },
+    { kind: 'collection', id: 'planned' },
+  ]) {
+    const { problems } = await plan({ ...record, name: 'forbidden' });
+    assert.match(problems.map(({ detail }) => detail).join(), REFUSAL);
+    const { outcome } = await plan({ ...record, name: 'unwise-file' });
+    assert.deepEqual(
+      outcome?.warnings?.map(({ detail }) => detail),
+      ['unwise-file is a bad name'],
+    );
+  }
+});
