@@ -12,7 +12,7 @@ import { compareCodePoints } from '@colonnade/value';
 import { type Both, both, type Outcome as Compared } from '../effects/compare.ts';
 import { identifyRow } from '../effects/coverage.ts';
 import { findWholePillars, type Member, type Watch, type WatchedChange } from '../effects/effects.ts';
-import { pidOf } from '../effects/mutated.ts';
+import { minionKeyOf, pidOf } from '../effects/mutated.ts';
 import { type EstateChange, readMinions } from '../effects/read-change.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { createTally, MINIONS_NAMED } from '../effects/tally.ts';
@@ -101,7 +101,9 @@ export async function previewFacts(
   // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
   const former = await store.listFormerMinions(since);
   const older = new Set(former.filter(({ tick }) => tick <= since).map(keyOf));
-  const existed = (key: string, tick: number) => tick <= since || older.has(key);
+  // A minion that the change itself adds counts too, even if it has registered in the meantime.
+  const written = new Set(change.mutations.map(minionKeyOf));
+  const existed = (key: string, tick: number) => tick <= since || older.has(key) || written.has(key);
   const [first, whole] = [changed.result(existed), entering.result(existed)];
   const gained = [...(gains?.contents ?? []), ...linesOf(gains?.minions ?? [], existed)];
   const facts = {

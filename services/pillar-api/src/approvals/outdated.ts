@@ -3,6 +3,7 @@ import { type ChangeRow, type Outline, type ProposalView, parseEnv } from '@colo
 import {
   kidsOf,
   type Mutation,
+  namedCollections,
   type PillarDraft,
   type PillarRecord,
   type PillarVersion,
@@ -15,9 +16,13 @@ import { minionKeyOf, newValueOf, pidOf } from '../effects/mutated.ts';
 import { inPieces } from '../effects/pieces.ts';
 import { readMinions, readStored } from '../effects/read-change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { minionPath } from '../estate/estate-events.ts';
 import { nameEnv } from '../estate/name-env.ts';
 import type { Content } from '../estate/pipeline-types.ts';
+import { readOwnPillars } from '../generated/find.ts';
+import { isGenerated } from '../generated/slots.ts';
 import { keyOf } from '../minions/reach.ts';
+import { REGISTRAR } from '../minions/register-minion.ts';
 import { compareRecords } from '../pipeline/records.ts';
 import { describeChanges, describePillar } from './describe.ts';
 import { readEmergencyIds } from './emergencies.ts';
@@ -42,8 +47,8 @@ const MAX_NOTES = 10;
 export async function viewCurrent(store: Store, proposal: Proposal): Promise<ProposalView> {
   const view = viewProposal(proposal);
   const text = proposal.state === 'open' ? await store.getProposed(proposal.id) : undefined;
-  const { outdated } =
-    text === undefined ? {} : await compareWithPresent(store, proposal, readProposed(text));
+  const content = text === undefined ? undefined : await withRegistrations(store, readProposed(text));
+  const { outdated } = content === undefined ? {} : await compareWithPresent(store, proposal, content);
   return outdated === undefined ? view : { ...view, waiting: false, outdated };
 }
 
@@ -92,6 +97,34 @@ function noteOnRow(row: ChangeRow): string {
   const values = secret || op === 'delete' ? '' : inlineText(viewChange(row));
   const verb = { create: 'added to', update: 'changed in', delete: 'removed from' }[op];
   return `Since this was proposed, ${path} was ${verb} ${scope}${values === '' ? '.' : `: ${values}`}`;
+}
+
+/**
+ * A new host may boot before its proposal is applied, and its master then registers it. As long as that record is
+ * empty, the proposal updates it instead of creating one.
+ */
+export async function withRegistrations(store: Store, content: Content): Promise<Content> {
+  const isNew = (one: Mutation) => one.kind === 'minion.put' && one.expect === 'absent';
+  const keys = content.mutations.filter(isNew).flatMap((one) => minionKeyOf(one) ?? []);
+  const ticks = new Map<string | undefined, number>();
+  const paths = new Set<string>();
+  for await (const some of inPieces(keys))
+    for (const [key, minion] of await store.pickMinions(some)) {
+      if (minion?.registeredBy !== REGISTRAR || namedCollections(minion).length > 0) continue;
+      if (!(await readOwnPillars(store, minion)).every(isGenerated)) continue;
+      ticks.set(key, minion.tick);
+      paths.add(minionPath(minion));
+    }
+  if (ticks.size === 0) return content;
+  return {
+    ...content,
+    mutations: content.mutations.map((one) =>
+      isNew(one) ? ({ ...one, expect: ticks.get(minionKeyOf(one)) ?? 'absent' } as Mutation) : one,
+    ),
+    events: content.events.map((one) =>
+      one.type === 'minion.registered' && paths.has(one.subject) ? { ...one, type: 'minion.updated' } : one,
+    ),
+  };
 }
 
 /** Finds the first later write that a proposal conflicts with, or else the pillars that it must be replayed on. */

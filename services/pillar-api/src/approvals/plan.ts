@@ -10,7 +10,7 @@ import { digestOf } from '../git/report.ts';
 import type { Kms } from '../kms/kms.ts';
 import { asReviewed } from './emergencies.ts';
 import { type Facts, previewFacts } from './facts.ts';
-import { compareWithPresent, type Overtaken } from './outdated.ts';
+import { compareWithPresent, type Overtaken, withRegistrations } from './outdated.ts';
 import { isApprover, isSamePerson, nameOf, type Person } from './people.ts';
 import { authorsOf, type Proposal, refuseForGit } from './proposal.ts';
 import { storeReplayed } from './replay.ts';
@@ -55,7 +55,10 @@ export async function planProposal(
   const { clock } = await readChanges(store, undefined);
   const text = await store.getProposed(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw notOpen(proposal);
-  const stored = await withAuthorityScopes(store, readProposed<Content>(text));
+  const stored = await withRegistrations(
+    store,
+    await withAuthorityScopes(store, readProposed<Content>(text)),
+  );
   const standing = await compareWithPresent(store, proposal, stored);
   const asOutdated = async (what: string): Promise<Planned> => {
     // The write that made this proposal outdated may have been its own apply.
