@@ -43,6 +43,7 @@ export const scopeRestore = defineCommand({
     const preview = await readPreview(session, body);
     const blocked = preview.conflicts.length > 0;
     if (!session.json || options['dry-run'] || blocked) await showPlan(session, preview);
+    for (const warning of preview.warnings ?? []) session.out.note(`warning: ${warning}`);
     if (preview.refusal !== undefined)
       session.out.note(`warning: this restore would be refused: ${preview.refusal}`);
     if (blocked) return EXIT.differs;
@@ -107,6 +108,7 @@ function join(all: Part, part: Part): Part {
     delete: [...all.delete, ...part.delete],
     unchanged: all.unchanged + part.unchanged,
     conflicts: [...all.conflicts, ...part.conflicts],
+    ...(all.warnings && { warnings: [...all.warnings, ...(part.warnings ?? [])] }),
   };
 }
 

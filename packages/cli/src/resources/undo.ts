@@ -1,5 +1,6 @@
-import type { Body } from '@colonnade/api-client';
+import type { Answer, Body } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
 import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -46,10 +47,9 @@ export const UNDO = [
       const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
       const revived = await findRevived(session, params.pid, tick);
       if (revived !== undefined && pillar !== undefined && !isWholeSecret(pillar))
-        await confirm(`bring back ${revived}`, given.options.yes);
+        await confirm(`bring back ${revived()}`, given.options.yes);
       const request = { params, body: { tick }, headers: conditionOn(present) };
-      await show(session, await api.call('POST /pillars/:pid/restore', request), pillarFields);
-      warnOfRevived(session, revived);
+      await showRestored(session, await api.call('POST /pillars/:pid/restore', request), revived);
     },
   }),
   defineCommand({
@@ -87,21 +87,26 @@ export const UNDO = [
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
       const revived = isRestore ? await findRevived(session, params.pid, diff.from.clock) : undefined;
       await confirm(
-        revived === undefined ? question : `${question}, and bring back ${revived}`,
+        revived === undefined ? question : `${question}, and bring back ${revived()}`,
         given.options.yes,
       );
-      if (post !== undefined) {
-        await show(session, await api.call(post.name, { params, body: post.body, headers }), pillarFields);
-        return warnOfRevived(session, revived);
-      }
+      if (post !== undefined)
+        return showRestored(
+          session,
+          await api.call(post.name, { params, body: post.body, headers }),
+          revived,
+        );
       await api.call('DELETE /pillars/:pid', { params, headers });
       await show(session, { pid: diff.pid, deleted: true }, allFields);
     },
   }),
 ];
 
-/** Describes the secrets that restoring a version would bring back, or returns undefined if there are none. */
-async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<string | undefined> {
+/** Describes the secrets that a restore would bring back, or with its result, those that it did bring back. */
+type Revived = (restored?: Value) => string | undefined;
+
+/** Returns undefined if restoring the version would bring back no secret. */
+async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<Revived | undefined> {
   const read = (tick: bigint) =>
     api().tryCall('GET /pillars/:pid/versions/:tick', { params: { pid, tick: String(tick) } });
   const version = await read(clock);
@@ -112,13 +117,26 @@ async function findRevived({ api }: Session, pid: string, clock: bigint): Promis
   });
   if (diff.to.clock === version.clock) return undefined;
   const doubt = 'which may have been exposed or be overdue for rotation';
-  if (version.outline === undefined) return diff.value_changed ? `the earlier secret, ${doubt}` : undefined;
-  const revived = revivedBy(version.outline, (await read(diff.to.clock))?.outline ?? null);
-  return revived.length === 0 ? undefined : `the earlier secret at ${pathsText(revived)}, ${doubt}`;
+  const { outline } = version;
+  if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${doubt}` : undefined;
+  const revived = revivedBy(outline, (await read(diff.to.clock))?.outline ?? null);
+  if (revived.length === 0) return undefined;
+  return (restored = outline) => {
+    const renewed = new Set(revivedBy(outline, restored).map(({ marker }) => marker));
+    const kept = revived.filter(({ marker }) => !renewed.has(marker));
+    return kept.length === 0 ? undefined : `the earlier secret at ${pathsText(kept)}, ${doubt}`;
+  };
 }
 
-function warnOfRevived({ out }: Session, revived: string | undefined): void {
-  if (revived !== undefined) out.note(`warning: this brought back ${revived}`);
+async function showRestored(
+  session: Session,
+  pillar: Answer<'POST /pillars/:pid/restore'>,
+  revived: Revived | undefined,
+): Promise<void> {
+  await show(session, pillar, pillarFields);
+  for (const warning of pillar.warnings ?? []) session.out.note(`warning: ${warning}`);
+  const secrets = revived?.(pillar.outline);
+  if (secrets !== undefined) session.out.note(`warning: this brought back ${secrets}`);
 }
 
 type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;

@@ -2,7 +2,16 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
-import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeInput } from './common.ts';
+import {
+  pageOf,
+  secretField,
+  secretIfMarked,
+  zCursor,
+  zPageQuery,
+  zTime,
+  zTimeInput,
+  zWarnings,
+} from './common.ts';
 import { zForceQuery } from './effects.ts';
 import { operation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate, zPillarView } from './pillars.ts';
@@ -130,6 +139,7 @@ export const zScopeRestored = z.strictObject({
   conflicts: z.array(z.strictObject({ pid: z.string(), name: z.string(), reason: z.enum(SCOPE_CONFLICTS) })),
   /** In the first part of a dry run: the error that the same restore would be refused with. */
   refusal: z.string().optional(),
+  warnings: zWarnings,
   /** The cursor for the next part, if there is one. A part can be empty. */
   next_cursor: zCursor.nullable(),
 });
@@ -229,7 +239,7 @@ export const HISTORY_OPERATIONS = [
       'If-Match': "The pillar's ETag. Required unless the pillar is deleted.",
       'If-None-Match': '`*`. Required if the pillar is deleted.',
     },
-    answer: zPillarView,
+    answer: zPillarView.extend({ warnings: zWarnings }),
     fields: { tick: 'Clock of the version to restore.' },
     example: { params: { pid: '$key' }, body: { tick: '$key_clock' } },
   }),

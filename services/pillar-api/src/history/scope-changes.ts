@@ -27,7 +27,7 @@ export type ScopeChanges = {
 };
 
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange' | 'getVersion' | 'findPillar'>;
-export type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: Call };
+type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: Call };
 
 /** One part of the changes that restore a scope. */
 export type ScopePart = {

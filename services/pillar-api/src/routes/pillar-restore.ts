@@ -11,6 +11,7 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
+import { renewOutlived } from '../generated/outlived.ts';
 import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
@@ -39,7 +40,8 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         const { isSecret } = version;
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = now;
         const value = await valueFor(kms, principal, version, now, call);
-        const record = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
+        const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
+        const { record, warnings } = await renewOutlived({ store: estate.store, kms }, past, call);
         const { clock, atMs } = await estate
           .submit({
             door: 'pillar',
@@ -56,7 +58,8 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
           updatedAtMs: atMs,
           tick: clock.tick,
         };
-        return { body: viewPillar({ ...record, ...written }, clock.incarnation) };
+        const view = viewPillar({ ...record, ...written }, clock.incarnation);
+        return { body: warnings.length === 0 ? view : { ...view, warnings } };
       },
     ),
   ];

@@ -1,4 +1,5 @@
 import {
+  type Call,
   ColonnadeError,
   parseEnv,
   quantity,
@@ -12,11 +13,11 @@ import { pidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 import { summarise } from '../estate/reasons.ts';
+import { findOutlived, renewOutlived, warnOfOutlived } from '../generated/outlived.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
   arrange,
   checkFree,
-  type Deps,
   loadPart,
   type ScopeChange,
   type ScopeChanges,
@@ -27,6 +28,7 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 type Asked = z.output<typeof zScopeRestore>;
+type Deps = { store: Estate['store']; kms: Parts['kms']; call: Call };
 
 /** Limits on the number of parts that are checked in advance, and on the time for it, so that it fits in one request. */
 const CHECKED_PARTS = 25;
@@ -47,13 +49,14 @@ export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Rou
       const deps = { store: estate.store, kms, call };
       const part = await loadPart(deps, body);
       const { clock, changes, at } = part;
+      const warnings = await findWarnings(deps, changes);
       const isFirst = body.cursor === undefined;
       if (dryRun) {
         const refusal = isFirst
           ? await checkParts(estate, actor, deps, body, part).catch(asRefusal)
           : undefined;
         const answer = answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
-        return { body: { ...answer.body, refusal } };
+        return { body: { ...answer.body, refusal, warnings } };
       }
       const since = previewTick(conditions, pillarenv, clock);
       if (isFirst && part.next !== null) {
@@ -68,13 +71,17 @@ export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Rou
       const written = await estate.submit({
         door: 'pillar',
         actor,
-        mutations: [{ kind: 'scope.requireUnchanged', pillarenv, since }, ...mutationsOf(remove, puts)],
+        mutations: [
+          { kind: 'scope.requireUnchanged', pillarenv, since },
+          ...(await mutationsOf(deps, remove, puts)),
+        ],
       });
       const env = parseEnv(pillarenv);
       const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
       summarise(`${quantity(puts.length + remove.length, 'pillar')} of ${scope}`);
       const update = puts.filter(({ now }) => now.op !== 'delete');
-      return answerWith(body, { ...part, changes: { ...changes, update } }, written.clock);
+      const answer = answerWith(body, { ...part, changes: { ...changes, update } }, written.clock);
+      return { body: { ...answer.body, warnings } };
     }),
   ];
 }
@@ -106,7 +113,7 @@ async function checkParts(
     if (countOf(changes) > 0) {
       checkProposable(actor, part);
       const puts = await arrange(deps, { pillarenv, at }, changes);
-      for (const one of mutationsOf(changes.remove, puts)) byPid.set(pidOf(one), one);
+      for (const one of await mutationsOf(deps, changes.remove, puts)) byPid.set(pidOf(one), one);
       states.push([...byPid.values()]);
     }
     if (part.next === null || states.length === CHECKED_PARTS) break;
@@ -163,16 +170,29 @@ function countOf({ create, update, remove, conflicts }: ScopeChanges): number {
   return create.length + update.length + remove.length + conflicts.length;
 }
 
+async function findWarnings({ store }: Deps, { create, update }: ScopeChanges) {
+  const warnings: string[] = [];
+  for (const { past } of [...create, ...update])
+    warnings.push(...(await findOutlived(store, past)).map((one) => warnOfOutlived(past.name, one)));
+  return warnings.length === 0 ? undefined : warnings;
+}
+
 /** Deletions come first, because they free up names. */
-function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[]): Mutation[] {
-  return [
-    ...remove.map((now): Mutation => ({ kind: 'pillar.delete', pid: now.pid, expectTick: now.tick })),
-    ...puts.map(({ past, now }): Mutation => {
-      const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
-      const record = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
-      return { kind: 'pillar.restore', expectTick: now.tick, record };
-    }),
-  ];
+async function mutationsOf(
+  deps: Deps,
+  remove: ScopeChanges['remove'],
+  puts: readonly ScopeChange[],
+): Promise<Mutation[]> {
+  const mutations = remove.map(
+    (now): Mutation => ({ kind: 'pillar.delete', pid: now.pid, expectTick: now.tick }),
+  );
+  for (const { past, now } of puts) {
+    const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
+    const draft = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
+    const { record } = await renewOutlived(deps, draft, deps.call);
+    mutations.push({ kind: 'pillar.restore', expectTick: now.tick, record });
+  }
+  return mutations;
 }
 
 /** `clock` is the clock of the first preview, or of the restore itself. */

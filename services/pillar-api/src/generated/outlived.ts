@@ -1,0 +1,95 @@
+// A host is often deleted because it was compromised, so its successor must not get the values that were stolen.
+import { type Call, joinOutline, parseEnv, readOutline } from '@colonnade/contracts';
+import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import {
+  type FoundMarker,
+  mapMarkers,
+  markersIn,
+  sealedIn,
+  showPath,
+  stateOf,
+  withoutState,
+} from '@colonnade/value/outline';
+import type { Kms } from '../kms/kms.ts';
+import { keyOf } from '../minions/reach.ts';
+import { planOutline } from '../secrets/outlines/plan.ts';
+import { sealFields } from '../secrets/outlines/write.ts';
+import { timeIn } from './slots.ts';
+
+export type OutlivedStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
+type Pillar = Pick<PillarDraft, 'name' | 'pillarenv' | 'value'> & { pid?: string | undefined };
+
+const VERSIONS_AT_ONCE = 50;
+
+/**
+ * Finds the generated values in a minion's pillar that are older than the last deletion of a minion with that name.
+ * A value doesn't count if the pillar has held it since, which happens when another minion is renamed to that name.
+ * @param inUse stored pillars, whose values don't count either
+ */
+export async function findOutlived(
+  store: OutlivedStore,
+  pillar: Pillar,
+  inUse: readonly PillarDraft[] = [],
+): Promise<FoundMarker[]> {
+  const env = parseEnv(pillar.pillarenv);
+  if (env.kind !== 'minion') return [];
+  const generated = markersIn(readOutline(pillar.value)?.value ?? null).filter(
+    ({ tag, marker }) => tag === '!generate' && stateOf(marker)?.current !== undefined,
+  );
+  if (generated.length === 0) return [];
+  const states = await store.readStates('minions', keyOf({ master: env.master, id: env.minionId }));
+  const deletion = states.findLast(({ end }) => end?.isDeleted)?.end;
+  if (deletion === undefined) return [];
+  let older = withoutHeld(generated, inUse).filter(
+    ({ marker }) => (timeIn(marker, 'made_at') ?? 0) < deletion.atMs,
+  );
+  for (let after = deletion.tick; pillar.pid !== undefined && older.length > 0; ) {
+    const versions = await store.listVersions(pillar.pid, { after, limit: VERSIONS_AT_ONCE });
+    older = withoutHeld(older, versions);
+    if (versions.length < VERSIONS_AT_ONCE) break;
+    after = versions.at(-1)?.tick ?? after;
+  }
+  return older;
+}
+
+/** Drops the generated values that one of these pillars has. */
+function withoutHeld(
+  generated: readonly FoundMarker[],
+  pillars: readonly Pick<PillarDraft, 'value'>[],
+): FoundMarker[] {
+  const held = new Set(pillars.flatMap(({ value }) => readOutline(value)?.sealed ?? []).map(({ id }) => id));
+  return generated.filter(({ marker }) => !sealedIn(marker).every(({ id }) => held.has(id)));
+}
+
+/** Returns the outline with only the recipes of these values, so that `planOutline` generates them again. */
+export function forgetValues(outline: Value, generated: readonly FoundMarker[]): Value {
+  const paths = new Set(generated.map(({ path }) => JSON.stringify(path)));
+  return mapMarkers(outline, ({ path, marker }) =>
+    paths.has(JSON.stringify(path)) ? withoutState(marker) : marker,
+  );
+}
+
+export function warnOfOutlived(name: string, { path }: FoundMarker): string {
+  return `${showPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
+}
+
+/**
+ * Prepares a pillar from the history for a restore, by generating its outlived values again.
+ * @throws ColonnadeError from crypto-kms
+ */
+export async function renewOutlived(
+  { store, kms }: { store: OutlivedStore; kms: Pick<Kms, 'changeFields'> },
+  pillar: PillarDraft,
+  call: Call,
+): Promise<{ record: PillarDraft; warnings: string[] }> {
+  const outlived = await findOutlived(store, pillar);
+  const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
+  if (stored === undefined) return { record: pillar, warnings: [] };
+  const plan = planOutline(stored.value, forgetValues(stored.value, outlived));
+  const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
+  return {
+    record: { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) },
+    warnings: outlived.map((one) => warnOfOutlived(pillar.name, one)),
+  };
+}
