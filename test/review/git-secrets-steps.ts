@@ -301,7 +301,7 @@ export function testGitSecrets(repository: Repository): void {
     assert.match(await run('exposure --user dev'), /app +key +wrote/u);
 
     await run('token create lead --role editor --role secret-reader --save lead');
-    await run('protection set billing --collection billing --approver lead');
+    await run('protection set billing --collection billing --approver lead --via main');
     edit(BILLING, '    key:', '    secret_key:');
     edit(
       SETTINGS,
@@ -309,6 +309,8 @@ export function testGitSecrets(repository: Repository): void {
       'moved: [{from: "collection billing app:key", to: "collection billing app:secret_key"}]',
     );
     commit('Rename the key');
+    assert.match(await repository.runApplyJob('colonnade plan estate'), /billing needs 2 approvals\./u);
+    assert.match(await run('plan estate', 0, asEditor()), /billing needs 1 approval\./u);
     const id = proposalIn(await run('apply estate', 9, asEditor()));
     assert.match(await run(`proposal apply ${id}`, 5), /needs 1 approval/u);
     const asLead = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('lead') } };

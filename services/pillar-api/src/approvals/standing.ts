@@ -6,15 +6,18 @@ import { isEnded, isLive, isSignIn } from '../auth/api-token.ts';
 import { type Principal, rightsOf } from '../auth/authenticate.ts';
 import { isFromIssuer, isSameIdentity, namesOf } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
-import { requireOn } from '../auth/rights.ts';
+import { type Access, findDenial, requireOn } from '../auth/rights.ts';
 import { asApplier } from '../git/rights.ts';
-import { type RightsParts, requireChangeRights } from '../pipeline/checks/rights.ts';
+import type { PlaceParts } from '../pipeline/checks/places.ts';
+import { requireProposalRights } from '../pipeline/checks/rights.ts';
 import { isApprover, nameOf, type Person } from './people.ts';
 import type { Planned } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 import { type Reviewer, refuseApply } from './rights.ts';
 
-type Parts = RightsParts & { store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> };
+type Parts = PlaceParts & {
+  store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & Access['tree'];
+};
 type Refusal = ColonnadeError | undefined;
 
 /** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
@@ -35,7 +38,10 @@ export async function planWithStanding(
   return { ...planned, problem: await refuseAuthor(parts, proposal, planned, standing) };
 }
 
-/** An approver applies a proposal with its author's rights. Anyone else needs those rights themselves. */
+/**
+ * An approver applies a proposal with its author's rights, and so does a secret-reader who finishes a move, because
+ * there may be no protection to name an approver. The author needs those rights in the credential that they use now.
+ */
 export async function refuseApplier(
   parts: Parts,
   reviewer: Reviewer,
@@ -43,13 +49,12 @@ export async function refuseApplier(
   planned: Planned,
 ): Promise<Refusal> {
   const protections = planned.needs.map(({ protection }) => protection);
-  if (protections.some((one) => isApprover(one, reviewer.person))) return undefined;
-  // The author of a deferred move cannot apply it, and there may be no protection to name someone who can.
-  const isHandedOver =
+  const finishesMove =
     reviewer.principal.access.whole.has('secret:reveal') &&
     planned.content.mutations.some((one) => deferredOf(one)?.step === 'move');
+  if (finishesMove || protections.some((one) => isApprover(one, reviewer.person))) return undefined;
   return (
-    (isHandedOver ? undefined : refuseApply(reviewer, proposal, protections)) ??
+    refuseApply(reviewer, proposal, protections) ??
     (await findMissingRight(parts, reviewer.principal, proposal, planned))
   );
 }
@@ -65,13 +70,7 @@ export async function mayStillWrite(
 ): Promise<boolean> {
   const standing = await createStandings(store)(author, createdAtMs);
   if (typeof standing === 'string') return standing === 'unknown';
-  try {
-    await requireOn(rightsOf(standing, store), 'pillar:write', place);
-    return true;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError && thrown.code === 'forbidden') return false;
-    throw thrown;
-  }
+  return !(await findDenial(() => requireOn(rightsOf(standing, store), 'pillar:write', place)));
 }
 
 /** Returns a function that finds the current roles of someone who used a credential at `sinceMs`. */
@@ -129,19 +128,15 @@ async function refuseAuthor(
   return cause && new ColonnadeError('forbidden', `${lost}: ${cause.message}. ${advice}`, { cause });
 }
 
-async function findMissingRight(
+function findMissingRight(
   parts: Parts,
   caller: Principal,
   { repository }: Proposal,
   { change, outcome }: Planned,
 ): Promise<Refusal> {
-  try {
+  return findDenial(async () => {
     const principal =
       repository === undefined ? caller : asApplier(caller, await parts.store.getRepository(repository));
-    await requireChangeRights(parts, principal, change, outcome ?? { pillars: [], faults: [] });
-    return undefined;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError && thrown.code === 'forbidden') return thrown;
-    throw thrown;
-  }
+    if (outcome !== undefined) await requireProposalRights(parts, principal, change.door, outcome);
+  });
 }

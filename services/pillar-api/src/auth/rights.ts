@@ -80,6 +80,17 @@ export async function requireOn(
   });
 }
 
+/** Returns the error of a permission check that fails, instead of throwing it. */
+export async function findDenial(check: () => Promise<void>): Promise<ColonnadeError | undefined> {
+  try {
+    await check();
+    return undefined;
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError && thrown.code === 'forbidden') return thrown;
+    throw thrown;
+  }
+}
+
 /** @throws ColonnadeError `forbidden` unless the caller may send this minion's inventory */
 export async function requireSender(
   { access }: { access: Access },

@@ -149,7 +149,14 @@ async function* plan(
       const asked = { door: 'import', actor, principal, findPillar: ahead.findPillar } as const;
       const check = async (pillar: PillarChange) =>
         warn((await checkPillar(asked, pillar)).map(({ detail }) => ({ line, detail, isOfSecret: false })));
-      const planning = { principal, store: ahead, lookup, checkPillar: check, ...checks, replaceSecrets };
+      const planning = {
+        principal,
+        store: { ...store, ...ahead },
+        lookup,
+        checkPillar: check,
+        ...checks,
+        replaceSecrets,
+      };
       for (const read of group) yield { read, planning };
     }
   }
@@ -174,6 +181,7 @@ async function* plan(
       if (change?.kind === 'minion.put')
         change.byRule = withJoined(ruling, { ...change.record, facts: undefined }, change.byRule);
       if (change !== undefined) lookup.note(change);
+      warn((planned.warnings ?? []).map((detail) => ({ line, detail, isOfSecret: false })));
       if ('record' in read) warn(warningsOf(line, record, read));
       yield { line, planned };
     } catch (thrown) {

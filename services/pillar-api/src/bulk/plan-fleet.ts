@@ -45,9 +45,6 @@ export async function planCollection(
     after: collectionOf(record, rule),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'collection:write');
-  // A rule can select any minion, so it needs permission for the whole estate.
-  if (isRuled) requireEstatePermission(principal, 'minion:write');
   if (found === undefined && owner !== principal.sub)
     requireEstatePermission(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
@@ -108,18 +105,14 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
     ...shown(named && view(named), view(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'minion:write');
   return {
     ...planned,
     change: { kind: 'minion.put', expect: found?.tick ?? 'absent', record, byRule: found?.byRule },
   };
 }
 
-/** @throws ColonnadeError unknown_master | forbidden */
-export async function planInventory(
-  { principal, lookup }: Planning,
-  asked: Of<'inventory'>,
-): Promise<Planned> {
+/** @throws ColonnadeError unknown_master */
+export async function planInventory({ lookup }: Planning, asked: Of<'inventory'>): Promise<Planned> {
   const { master, minion_id: id, facts: told } = asked;
   if ((await lookup.getMaster(master)) === undefined) throw unknownMaster();
   const found = await lookup.getInventory(master, id);
@@ -127,7 +120,6 @@ export async function planInventory(
   const values = found === undefined ? { after: facts } : { before: found.facts, after: facts };
   const planned = { kind: 'inventory', key: `${master}/${id}`, ...values } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'minion:write');
   const state = (await lookup.getMinion(master, id)) === undefined ? 'pending' : 'accepted';
   return {
     ...planned,

@@ -26,6 +26,7 @@ import {
   writePath,
 } from '@colonnade/value/outline';
 import { refuse } from '../estate/refuse.ts';
+import { findOutlived, forgetValues, warnOfOutlived } from '../generated/outlived.ts';
 import { type OutlinePlan, planOutline } from '../secrets/outlines/plan.ts';
 import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
@@ -49,7 +50,7 @@ export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefine
  * @throws ColonnadeError if the record is invalid or the caller may not write it
  */
 export async function planOutlineRecord(
-  { replaceSecrets }: Planning,
+  { replaceSecrets, store }: Planning,
   asked: Of<'pillar'>,
   context: PillarContext,
   found: PillarRecord | undefined,
@@ -65,7 +66,13 @@ export async function planOutlineRecord(
   const generated = enc !== undefined && isGeneratedName(asked.name) && context.tgtType === 'minion';
   if (!generated && asked.name.startsWith(GENERATED_PREFIX)) throw reservedName();
 
-  const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : sent);
+  const exported = enc === undefined ? undefined : joinOutline(enc, { value: sent, hidden, generated });
+  const asExported = { ...context, pid: found?.pid, value: exported ?? null };
+  const outlived = await findOutlived(store, asExported, found ? [found] : []);
+  const warned = outlived.length > 0 && { warnings: outlived.map((one) => warnOfOutlived(asked.name, one)) };
+  if (generated && warned) return { value: null, isSecret: true, details: warned };
+
+  const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : forgetValues(sent, outlived));
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
   const kept = new Set(secretsIn(plan.outline).map(({ id }) => id));
   const lost = secretsIn(before?.value ?? null).find(({ id }) => !kept.has(id));
@@ -90,7 +97,7 @@ export async function planOutlineRecord(
   }
   requireOutlinePlace(context);
   const outline = { value: plan.outline, hidden, generated };
-  const stored = enc === undefined ? before && found?.value : joinOutline(enc, { ...outline, value: sent });
+  const stored = exported ?? (before && found?.value);
   const details = {
     outline: [
       hidden,
@@ -99,6 +106,7 @@ export async function planOutlineRecord(
     holds: `an outline with ${quantity(ids.size, 'secret field')}`,
     fields: { context, stored, plan, hidden },
     ...(enc !== undefined && { verify: context }),
+    ...warned,
   };
   return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
 }

@@ -1,9 +1,9 @@
 import { valuesEqual } from '@colonnade/value';
 import { refuse } from '../estate/refuse.ts';
 import { draftSchema, schemaForm } from '../estate/schema-form.ts';
-import { type Of, type Planned, type Planning, requireEstatePermission } from './planned.ts';
+import type { Of, Planned, Planning } from './planned.ts';
 
-/** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) | forbidden */
+/** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) */
 export async function planSchema(
   { principal, lookup, schemas }: Planning,
   asked: Of<'schema'>,
@@ -19,7 +19,6 @@ export async function planSchema(
     after,
   } as const;
   if (before !== undefined && valuesEqual(before, after)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'pillar:write');
   if (collectionId !== undefined && (await lookup.getCollection(collectionId)) === undefined)
     throw refuse('collection_id', 'no such collection; it must be in the estate, or come before this record');
   await schemas.newFaultsOf(principal.rateKey, {

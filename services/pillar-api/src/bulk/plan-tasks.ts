@@ -12,7 +12,7 @@ import {
   shown,
 } from './planned.ts';
 
-/** @throws ColonnadeError unprocessable (invalid JSON Schema) | forbidden */
+/** @throws ColonnadeError unprocessable (invalid JSON Schema) */
 export async function planTemplate(
   { principal, lookup, schemas }: Planning,
   asked: Of<'template'>,
@@ -22,7 +22,6 @@ export async function planTemplate(
   const view = (of: Pick<typeof asked, 'name' | 'schema'>) => ({ name: of.name, schema: of.schema });
   const planned = { kind: 'template', key: id, ...shown(found && view(found), view(asked)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'pillar:write');
   await schemas.check(principal.rateKey, schema);
   const record = { id, name, schema };
   return {
@@ -42,7 +41,6 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
   const copy = copyOf(asked, found);
   const planned = { kind: 'task', key: asked.id, ...shown(found && viewOf(found), viewOf(copy)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'pillar:write');
   if (found === undefined) {
     const isLive = !isEndState(copy.state);
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {

@@ -19,6 +19,7 @@ import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/v
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import type { PillarChange } from '../estate/pipeline-types.ts';
+import type { OutlivedStore } from '../generated/outlived.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
@@ -59,6 +60,8 @@ export type Planned = {
   replaces?: { context: PillarContext; value: Value; newType: ValueType };
   /** The record's event. For masters, minions and pillars, see `import-events.ts`. */
   event?: OutboxDraft;
+  /** Names the generated values that are not imported. */
+  warnings?: string[];
 };
 
 /** A planned record and the line it starts on. */
@@ -66,7 +69,7 @@ export type Step = { line: number; planned: Planned };
 
 export type Planning = {
   principal: Principal;
-  store: Pick<EstateStore, 'findPillar'>;
+  store: Pick<EstateStore, 'findPillar'> & OutlivedStore;
   lookup: Lookup;
   /** `Estate.checkPillar` for this caller. */
   checkPillar(pillar: PillarChange): Promise<void>;

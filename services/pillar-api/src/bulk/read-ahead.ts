@@ -1,7 +1,7 @@
 import { type BulkRecord, ColonnadeError, minionEnv } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { resolveTarget } from '../estate/target.ts';
-import type { Lookup, Of, Planning } from './planned.ts';
+import type { Lookup, Of } from './planned.ts';
 
 type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions'>;
 
@@ -17,7 +17,7 @@ export async function readAhead(
   lookup: Lookup,
   records: readonly BulkRecord[],
   user: string,
-): Promise<Planning['store']> {
+): Promise<Pick<EstateStore, 'findPillar'>> {
   const minions = records.flatMap((record) => minionOf(record) ?? []);
   await lookup.readMinions(minions, (keys) => store.pickMinions(keys));
   const wanted = new Map<string, Set<string>>();

@@ -68,6 +68,8 @@ export type Write = { mutations: readonly Mutation[]; events?: readonly OutboxDr
 export type Change = Write & {
   door: Door;
   actor: Actor;
+  /** Replaces the caller in the check of rights, because a repository lends its own permissions to a plan or a job. */
+  principal?: Principal;
   /** Records that the entry point has just read, which saves the pipeline from reading them again. */
   known?: readonly (PillarRecord | InventoryRecord)[] | undefined;
   idempotency?: AnswerDraft | undefined;

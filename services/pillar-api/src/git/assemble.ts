@@ -6,23 +6,28 @@ import type { ImportChange, PillarDraft, PillarRecord } from '@colonnade/estate-
 import { checkSent, requireOutlinePlace } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import {
+  findField,
   GENERATED_PREFIX,
   mapMarkers,
   markerOf,
+  markersIn,
   mayGiveSecret,
   plainOf,
   sealedIn,
   writePath,
 } from '@colonnade/value/outline';
-import { mayName } from '../bulk/plan.ts';
 import { reservedName } from '../bulk/plan-outline.ts';
-import { type Planned, requireEstatePermission } from '../bulk/planned.ts';
+import type { Planned } from '../bulk/planned.ts';
 import type { Kms } from '../kms/kms.ts';
+import { isSecretReference, markerText } from '../pipeline/checks/places.ts';
 import { gatherFields } from '../secrets/outlines/move.ts';
 import { planOutline } from '../secrets/outlines/plan.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
+import { secretOutline } from '../secrets/sealed-ids.ts';
 import { type Assembly, type Comparison, FieldError, type Origin } from './comparison.ts';
+import type { Moves } from './moves.ts';
 import type { PillarAsk } from './origins.ts';
+import { placeOf } from './owned-estate.ts';
 
 type Content = {
   value: Value;
@@ -33,13 +38,11 @@ type Content = {
 
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
 export async function planAssembled(
-  { planning, mover }: Comparison,
+  { planning, mover, moves }: Comparison,
   ask: PillarAsk,
   origins: readonly Origin[],
 ): Promise<{ planned: Planned; assembly: Assembly }> {
   const { file, place, found } = ask;
-  requireEstatePermission(planning.principal, 'pillar:write');
-  for (const { name } of [place, found ?? place]) mayName(planning.principal, name);
   if (place.name.startsWith(GENERATED_PREFIX)) throw reservedName();
   const { value, isSecret, details, sources } = planWhole(ask, origins) ?? planFields(ask, origins);
   const isHere = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(place);
@@ -51,14 +54,17 @@ export async function planAssembled(
   const movesSecrets = (isMoved && mayGiveSecret(file.form)) || origins.some(({ op }) => op === 'move');
   const waits = !(foreign.length > 0 ? mover.mayDecrypt : mover.mayPlace);
   const move = movesSecrets
-    ? ({ step: { step: 'move', to: place, sources: foreign }, waits } as const)
+    ? ({
+        step: { step: 'move', to: place, sources: foreign, carried: listCarried(moves, file, origins) },
+        waits,
+      } as const)
     : undefined;
 
   const deletion = found ? undefined : origins.find((one) => one.op === 'restore');
   const proposedPid = origins.find((one) => one.op === 'take')?.newPid;
   const pid = found?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
   const record = { pid, ...place, value, isSecret };
-  await (move ? mover : planning).checkPillar({ before: found, after: record });
+  await planning.checkPillar({ before: found, after: record, deferred: move?.step });
   const change = changeOf(record, found, deletion?.newestTick);
   const planned: Planned = {
     kind: 'pillar',
@@ -74,6 +80,18 @@ export async function planAssembled(
     ...details,
   };
   return { planned, assembly: { local, move } };
+}
+
+/** Lists the secrets that `moved` gives another path, and the references that move along with them. */
+function listCarried(moves: Moves, file: PillarAsk['file'], origins: readonly Origin[]): [string, string][] {
+  const secrets = origins.filter(({ op }) => op === 'move').map(({ at, marker }) => ({ ...at, marker }));
+  const references = (moves.fields.get(placeOf(file.scope, file.name)) ?? []).flatMap(
+    ({ source, from, to }) =>
+      markersIn(findField(secretOutline(source.pillar), from)?.value ?? null)
+        .filter(isSecretReference)
+        .map(({ path, marker }) => ({ path: [...to, ...path], marker })),
+  );
+  return [...secrets, ...references].map(({ path, marker }) => [writePath(path), markerText(marker)]);
 }
 
 function changeOf(

@@ -1,7 +1,7 @@
 import { LIMITS } from '@colonnade/contracts';
 import { type CollectionRecord, type EstateStore, wholeRecord } from '@colonnade/estate-store';
 import { planCollection } from '../bulk/plan-fleet.ts';
-import { PLANNED, requireEstatePermission } from '../bulk/planned.ts';
+import { PLANNED } from '../bulk/planned.ts';
 import { everyRow } from '../estate/estate.ts';
 import { collectionEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
@@ -104,7 +104,7 @@ export async function deleteCollections(
   store: Pick<EstateStore, 'listMinions'>,
   tree: Tree,
 ): Promise<void> {
-  const { estate, planning } = comparison;
+  const { estate } = comparison;
   const parents = parentsOf(estate.collections.values());
   const levelOf = ({ id }: CollectionRecord) => branchOf(parents, id).length;
   const gone = [...estate.collections.values()].filter(({ id }) => !tree.has(id));
@@ -112,7 +112,6 @@ export async function deleteCollections(
     const { id, tick } = found;
     const scope = { kind: 'collection', id } as const;
     await attempt(comparison, { scope }, async () => {
-      requireEstatePermission(planning.principal, 'collection:write');
       if (!ownsAll(estate.owns)) await checkUnused(comparison, store, found);
       const change = { kind: 'collection.delete', id, expect: tick } as const;
       const event = collectionEvent('collection.deleted', found);

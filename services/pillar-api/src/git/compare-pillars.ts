@@ -3,8 +3,8 @@ import { isWholeSecret, quantity } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { type Value, valuesIdentical } from '@colonnade/value';
 import { mapMarkers, markerOf, showPath, tagOf } from '@colonnade/value/outline';
-import { mayName, planRecord } from '../bulk/plan.ts';
-import { type Planned, requireEstatePermission } from '../bulk/planned.ts';
+import { planRecord } from '../bulk/plan.ts';
+import type { Planned } from '../bulk/planned.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { secretOutline } from '../secrets/sealed-ids.ts';
@@ -74,13 +74,14 @@ export async function comparePillars(
   for (const { scope, pillar } of unfiled.values()) {
     const { form, hidden } = pillarForm(pillar);
     if (hidden) leftAlone += 1;
-    await attempt(comparison, { scope }, () => {
+    await attempt(comparison, { scope }, async () => {
       if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
         throw invalid(
           `it has no file, but still contains the hidden pillar ${showPath([], pillar.name)}; delete that pillar first`,
         );
       if (hidden) return;
-      const planned = planDeletion(comparison, pillar);
+      await planning.checkPillar({ before: pillar, after: undefined });
+      const planned = planDeletion(pillar);
       comparison.differences.push({
         scope,
         pillar,
@@ -125,10 +126,8 @@ async function planPillar(
   return { planned: await planRecord(comparison.planning, record), origins };
 }
 
-function planDeletion({ planning: { principal } }: Comparison, pillar: PillarRecord): Planned {
+function planDeletion(pillar: PillarRecord): Planned {
   const { pid, tick: expectTick, pillarenv, name, isSecret } = pillar;
-  requireEstatePermission(principal, 'pillar:write');
-  mayName(principal, name);
   const change = { kind: 'pillar.delete', pid, expectTick } as const;
   return {
     kind: 'pillar',

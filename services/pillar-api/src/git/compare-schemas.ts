@@ -2,11 +2,10 @@ import { ColonnadeError, schemaIdOf } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
 import { outlineOf, showPath } from '@colonnade/value/outline';
 import { planSchema } from '../bulk/plan-schema.ts';
-import { requireEstatePermission } from '../bulk/planned.ts';
 import { scopeOfSchema } from '../effects/read-schemas.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import type { Tree } from './compare-collections.ts';
-import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
+import { attempt, type Comparison, type Difference, invalid, notOwned } from './comparison.ts';
 import type { FileOf } from './file-form.ts';
 import { createOwnership } from './ownership.ts';
 import type { Lined } from './read-files.ts';
@@ -21,7 +20,7 @@ export async function compareSchemas(
   const isOwned = createOwnership(estate.owns, tree.values());
   const filed = new Set(files.map(({ record }) => schemaIdOf(placeOf(record))));
   for (const found of estate.schemas.values())
-    if (!filed.has(found.id)) await planDeletion(comparison, found);
+    if (!filed.has(found.id)) differences.push(planDeletion(found));
   for (const { line, record } of files) {
     const { scope } = record;
     const place = placeOf(record);
@@ -45,13 +44,9 @@ function placeOf({ scope, name }: FileOf<'schema'>) {
   return { collectionId: scope.kind === 'collection' ? scope.id : undefined, name };
 }
 
-async function planDeletion(comparison: Comparison, schema: SchemaRecord): Promise<void> {
+function planDeletion(schema: SchemaRecord): Difference {
   const { id, tick: expect } = schema;
-  const scope = scopeOfSchema(schema);
-  await attempt(comparison, { scope }, () => {
-    requireEstatePermission(comparison.planning.principal, 'pillar:write');
-    const planned = { kind: 'schema', key: id, change: { kind: 'schema.delete', id, expect } } as const;
-    const before = outlineOf(schemaForm(schema));
-    comparison.differences.push({ scope, schema, line: undefined, planned, before, after: undefined });
-  });
+  const planned = { kind: 'schema', key: id, change: { kind: 'schema.delete', id, expect } } as const;
+  const before = outlineOf(schemaForm(schema));
+  return { scope: scopeOfSchema(schema), schema, line: undefined, planned, before, after: undefined };
 }

@@ -63,11 +63,8 @@ export type Comparison = {
   filed: Filed;
   moves: Moves;
   planning: Planning;
-  /**
-   * Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. A move that
-   * it may not make is left to a person who may, so `checkPillar` assumes `secret:reveal`.
-   */
-  mover: Pick<Planning, 'checkPillar'> & { mayPlace: boolean; mayDecrypt: boolean };
+  /** Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. */
+  mover: { mayPlace: boolean; mayDecrypt: boolean };
   pastSecrets: PastSecrets;
   offeredSecrets: OfferedSecrets;
   findSupplier: FindSupplier;

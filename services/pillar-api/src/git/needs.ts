@@ -1,24 +1,23 @@
 // Names the permissions that an apply will need. A person's plan doesn't fail without them, because someone else may
 // apply it.
-import {
-  type ColonnadeError,
-  detailsOf,
-  isSaltControlName,
-  type Permission,
-  type PlanOutcome,
-} from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
+import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contracts';
+import type { Mutation, ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { findDenial } from '../auth/rights.ts';
 import { pillarAfter } from '../effects/mutated.ts';
-import type { PillarChange } from '../estate/pipeline-types.ts';
-import { type PlaceParts, requirePlaces } from '../pipeline/checks/places.ts';
-import type { Difference } from './comparison.ts';
+import type { PlaceParts } from '../pipeline/checks/places.ts';
+import { requireRights } from '../pipeline/checks/rights.ts';
+import type { Comparison, Difference } from './comparison.ts';
 import { nameSecret } from './origins.ts';
-import { asEditor } from './rights.ts';
+import { asEditor, jobsMayApply, withRights } from './rights.ts';
 
 type Need = NonNullable<PlanOutcome['needs']>[number];
 
 const MOST_NEEDS = 20;
+const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
+  ['pillar:salt-control', () => ' controls Salt, so it needs the permission pillar:salt-control'],
+  ['secret:reveal', ({ message }) => `: ${message}`],
+];
 
 /**
  * Lists the permissions beyond an editor's, and any that `applier` lacks.
@@ -34,8 +33,7 @@ export async function findNeeds(
     const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
     needs.push({ permission, missing: isMissing, detail: `${why}.${advice}` });
   };
-  const lacks = (permission: Permission) => !applier.access.whole.has(permission);
-  if (differences.length > 0 && lacks('pillar:write'))
+  if (differences.length > 0 && !applier.access.whole.has('pillar:write'))
     add('pillar:write', true, 'An apply needs the permission pillar:write for the whole estate');
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
   if (moves.length > 0) needs.push(needOfMoves(moves.some(({ waits }) => waits)));
@@ -43,22 +41,43 @@ export async function findNeeds(
   const editor = asEditor(applier);
   for (const { scope, pillar, stored, planned, assembly } of differences) {
     if (pillar === undefined || needs.length >= MOST_NEEDS) continue;
+    const after = pillarAfter(planned.change as Mutation, stored);
+    const record = { kind: 'pillar', id: '', before: stored, after, deferred: assembly?.move?.step } as const;
+    const deny = (principal: Principal) => findDenial(() => requireRights(parts, principal, 'git', record));
+    if ((await deny(editor)) === undefined) continue;
     const where = nameSecret({ scope, name: pillar.name }, []);
-    if ([pillar, stored ?? pillar].some(({ name }) => isSaltControlName(name))) {
-      const permission = 'pillar:salt-control';
-      add(permission, lacks(permission), `${where} controls Salt, so it needs the permission ${permission}`);
+    for (const [permission, explain] of BEYOND_EDITOR) {
+      const others = PERMISSIONS.filter((one) => one !== permission);
+      const denial = await deny(withRights(editor, others));
+      if (denial === undefined) continue;
+      add(permission, (await deny(withRights(applier, others))) !== undefined, where + explain(denial));
     }
-    if (!planned.isSecret && !stored?.isSecret) continue;
-    const change = { before: stored, after: pillarAfter(planned.change as Mutation, stored) };
-    const refusal = assembly?.move ? undefined : await findRefusal(parts, editor, change);
-    if (refusal === undefined) continue;
-    add(
-      'secret:reveal',
-      (await findRefusal(parts, applier, change)) !== undefined,
-      `${where}: ${refusal.message}`,
-    );
   }
   return needs;
+}
+
+/**
+ * Returns the protections with the approvals that an apply will really need. CI passes a protection only if it can
+ * finish every move by itself, and otherwise its proposal needs an extra approval.
+ */
+export function foreseeApprovals(
+  held: readonly ProtectionRecord[],
+  { identity }: Principal,
+  repository: RepositoryRecord | undefined,
+  { differences, notes }: Pick<Comparison, 'differences' | 'notes'>,
+): ProtectionRecord[] {
+  if (!jobsMayApply(repository)) return [...held];
+  const isJob = identity?.kind === 'ci';
+  const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
+  const jobWaits = moves.some(({ waits, step }) =>
+    isJob ? waits : step.sources.length > 0 || !jobsMayApply(repository, 'secret:reveal'),
+  );
+  if (jobWaits && !isJob && held.length > 0)
+    notes.push('CI cannot finish a move, so its apply would become a proposal that needs one more approval.');
+  return held.map((one) => {
+    if (one.via === repository?.id && !jobWaits) return one;
+    return { ...one, via: undefined, approvals: one.approvals + (isJob ? 1 : 0) };
+  });
 }
 
 function needOfMoves(waits: boolean): Need {
@@ -67,14 +86,4 @@ function needOfMoves(waits: boolean): Need {
     : '';
   const detail = `Moving a secret needs the permission secret:reveal for the whole estate.${advice}`;
   return { permission: 'secret:reveal', missing: waits, detail };
-}
-
-async function findRefusal(parts: PlaceParts, principal: Principal, change: PillarChange) {
-  try {
-    await requirePlaces(parts, principal, change);
-    return undefined;
-  } catch (thrown) {
-    if (detailsOf(thrown, 'needs_right') === undefined) throw thrown;
-    return thrown as ColonnadeError;
-  }
 }

@@ -20,14 +20,13 @@ import type { FileOf } from './file-form.ts';
 import { noteKeptReplacements } from './kept-replacements.ts';
 import { checkDeletions, checkSecrets, checkUnseenSecrets } from './losses.ts';
 import { describeRename, indexFiles, resolveMoves } from './moves.ts';
-import { findNeeds } from './needs.ts';
+import { findNeeds, foreseeApprovals } from './needs.ts';
 import { type AuthorCheck, createOfferedSecrets } from './offered-secrets.ts';
 import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
 import { EVERYTHING, refuseOverlap } from './ownership.ts';
 import { createPastSecrets } from './past-secrets.ts';
 import type { Lined } from './read-files.ts';
 import { reportPlan } from './report.ts';
-import { withRights } from './rights.ts';
 import { createMoveSuggester } from './suggest-move.ts';
 import { createSupplierSearch } from './suppliers.ts';
 
@@ -101,11 +100,20 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
 
   if (!isValid) return { report: reportPlan(comparison), estate, steps };
   const mutations = steps.map(({ planned }) => planned.change as ImportChange);
-  const { actor, signal } = ask;
-  const change: Change = { door: 'git', actor, mutations, bulk: { audited: [] }, showsEffects: true, signal };
+  const { actor, principal, signal } = ask;
+  const change: Change = {
+    door: 'git',
+    actor,
+    principal,
+    mutations,
+    bulk: { audited: [] },
+    showsEffects: true,
+    signal,
+  };
   const outcome = await parts.estate.preview(change);
   problems.push(...outcome.faults.flatMap((fault) => problemsOf(fault, outcome)));
-  const { effects, held } = outcome;
+  const { effects } = outcome;
+  const held = foreseeApprovals(outcome.held, applier, repository, comparison);
   const needs = await findNeeds({ store, references: parts.references }, applier, comparison.differences);
   const shown = viewOutcome(effects, {
     ...outcome,
@@ -137,14 +145,12 @@ function startComparison(
   const filed = indexFiles(records);
   const start = { estate, head, filed, problems, notes: [] };
   const moves = resolveMoves(start, head);
-  const revealing = withRights(principal, ['secret:reveal']);
   return {
     ...start,
     baseline: baselineOf(repository, head.seen),
     moves,
     planning: planningOf(parts, estate, { actor, principal }, warnings),
     mover: {
-      checkPillar: planningOf(parts, estate, { actor, principal: revealing }, warnings).checkPillar,
       mayPlace: applier.access.whole.has('secret:reveal'),
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
       mayDecrypt: actor.request?.principal.access.whole.has('secret:reveal') === true,
@@ -217,7 +223,7 @@ function planningOf(
   };
   return {
     principal,
-    store: { findPillar },
+    store: { ...store, findPillar },
     lookup,
     checkPillar: check,
     schemas,

@@ -58,6 +58,12 @@ export function asApplier(principal: Principal, repository: RepositoryRecord | u
   return withRights(principal, []);
 }
 
+/** Whether any of the repository's CI jobs may apply, and with this permission if one is given. */
+export function jobsMayApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
+  const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
+  return appliers.length > 0 && (permission === undefined || rightsOfJobs(appliers).includes(permission));
+}
+
 /** Returns the caller with only an editor's permissions. */
 export function asEditor(principal: Principal): Principal {
   const access = { ...principal.access, whole: new Set<Permission>(), scoped: [] };

@@ -39,7 +39,7 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
   git: {
     changes: '`plan` and `apply`',
     waivesNothing: true,
-    saltNames: 'written',
+    saltNames: 'all',
     announcesMembersFirst: true,
   },
   import: {
@@ -56,9 +56,13 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
   rule: { changes: "setting or removing a collection's rule", except: REPORT },
   inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
   minion: { changes: 'moving, renaming or deleting a minion', except: REPORT },
-  task: { changes: 'tasks, templates and their defaults', except: SKIP },
+  task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
   // A rotated value has the same shape and syntax as the old one.
-  rotation: { changes: 'rotating a generated value or a CA', except: { ...SKIP, syntax: 'skip' } },
+  rotation: {
+    changes: 'rotating a generated value or a CA',
+    except: { ...SKIP, syntax: 'skip' },
+    saltNames: 'all',
+  },
   settings: {
     changes: "protections, repositories, services, a master's tokens, purging a history",
     except: SKIP,

@@ -149,10 +149,10 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
 
 function subjectOf(
   store: Estate['store'],
-  { door, actor, bulk, proposal, showsEffects = false }: Change,
+  { door, actor, bulk, proposal, showsEffects = false, principal: lent }: Change,
   { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
 ): Subject {
-  const principal = bulk === undefined && proposal === undefined ? actor.request?.principal : undefined;
+  const principal = proposal === undefined ? (lent ?? actor.request?.principal) : undefined;
   // Imports and applies check directives against the stored techniques, so their proposals do too.
   const findPillar = findAfter(store, bulk === undefined ? ofKind(records, 'pillar') : []);
   return { door, actor, bulk, proposal, showsEffects, records, mutations, effects, principal, findPillar };

@@ -96,8 +96,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     }),
     implement(
       'PATCH /collections/:id',
-      collections.change(async ({ tick: expect, ...before }, { principal, body }) => {
-        await requireMove(principal, body.parent_id);
+      collections.change(async ({ tick: expect, ...before }, { body }) => {
         const record = {
           ...before,
           name: body.name ?? before.name,
@@ -154,16 +153,6 @@ async function newCollection(
     throw new ColonnadeError('unprocessable', why, { field: 'owner' });
   }
   return { id, name: body.name, parentId, owner: parent.owner };
-}
-
-/**
- * Checks the permission to move a collection. The top level is outside every scope, so moving there needs permission
- * for the whole estate.
- */
-async function requireMove(principal: Principal, parentId: string | null | undefined): Promise<void> {
-  if (parentId === undefined) return;
-  if (parentId === null) requirePermission(principal.access.whole, 'collection:write');
-  else await requireOn(principal, 'collection:write', itself(parentId));
 }
 
 /** Adds a hint on where to find whatever still uses the collection. */

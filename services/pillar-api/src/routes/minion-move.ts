@@ -8,7 +8,7 @@ import {
 import { holdsSecrets } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { selectOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionPath } from '../estate/estate-events.ts';
 import { findOrphans, readOwnPillars } from '../generated/find.ts';
@@ -41,7 +41,6 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       }
       const before = await checkDestination(estate, to);
       const own = await pillarsToMove(estate, principal, minion);
-      for (const pillar of own) await requireOn(principal, 'pillar:write', pillar);
       // The pipeline deletes the generated values that stay behind.
       const pillars = own.filter((pillar) => !hasOtherNamesAt(pillar, placeAt(pillar, to)));
       const values = await sealedFor(kms, principal, pillars, to, call);

@@ -4,7 +4,7 @@ import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { isMarker, outlineOf } from '@colonnade/value/outline';
 import { createEmergencyReader, readEmergencyIds, requireAcknowledged } from '../approvals/emergencies.ts';
-import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
+import { requireOn, selectOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/reasons.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
@@ -72,7 +72,6 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       if (last === undefined) throw noPillar();
       const pillar = await estate.store.getPillar(pid);
       if (pillar !== undefined) {
-        requireNamePermission(principal, pillar.name);
         await requireDeletable(estate, principal, pillar);
         checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
       }

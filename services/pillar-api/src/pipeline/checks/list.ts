@@ -1,8 +1,9 @@
 import { certificateNames } from './certificate-names.ts';
 import type { Check } from './check.ts';
 import { references, schemas } from './effects.ts';
-import { rights } from './new-rights.ts';
+import { outlived } from './outlived.ts';
 import { certificates, recipeLimit } from './recipes.ts';
+import { rights } from './rights.ts';
 import { syntax } from './syntax.ts';
 import { validity } from './validity.ts';
 
@@ -11,6 +12,7 @@ export const CHECKS: readonly Check[] = [
   rights,
   validity,
   syntax,
+  outlived,
   references,
   schemas,
   recipeLimit,

@@ -17,9 +17,11 @@ import {
   sealedIn,
   showPath,
   tagOf,
+  withoutState,
+  writePath,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
-import { holdsEverywhere, requireOn } from '../../auth/rights.ts';
+import { findDenial, holdsEverywhere, requireOn } from '../../auth/rights.ts';
 import { follow } from '../../effects/graph.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import { everyRow } from '../../estate/estate.ts';
@@ -34,29 +36,38 @@ export type PlaceParts = {
 const HOUR_MS = 3_600_000;
 
 /**
- * Requires `secret:reveal` for each secret whose scope, name, path or visibility changes.
+ * Requires `secret:reveal` for each secret whose scope, name, path or visibility changes. A deferred move needs it
+ * from whoever applies it instead, so only what the change does beyond that move is checked.
  * @throws ColonnadeError `forbidden`
  */
 export async function requirePlaces(
   parts: PlaceParts,
   principal: Principal,
-  { before, after, isRestored = false }: PillarChange,
+  { before, after, isRestored = false, deferred }: PillarChange,
 ): Promise<void> {
   if (after === undefined || principal.access.whole.has('secret:reveal')) return;
+  const move = deferred?.step === 'move' ? deferred : undefined;
+  if (move !== undefined && move.carried === undefined) return;
+  const carried = new Map(move?.carried);
   const last = before ?? (isRestored ? await parts.store.getVersion(after.pid) : undefined);
   const outline = readOutline(after.value);
   const isUnhidden = last !== undefined && readOutline(last.value)?.hidden === true && !outline?.hidden;
   if (isUnhidden) await requireReveal(principal, last, 'to unhide a pillar');
   const markers = markersIn(outline?.value ?? null);
-  const isMoved = last !== undefined && pillarAad(last) !== pillarAad(after);
+  const isMoved = move === undefined && last !== undefined && pillarAad(last) !== pillarAad(after);
   if (isMoved && isWholeSecret(after)) await requireReveal(principal, last, 'to move it');
   if (isMoved && markers.some(({ tag }) => tag === '!sealed' || tag === '!generate'))
     await requireReveal(principal, last, 'to move its secret fields');
   if (outline === undefined || (outline.generated && !isMoved)) return;
 
-  if (!isMoved) await requireFields(parts, principal, after, last, isRestored);
+  const placed = markers.filter(({ path }) => !carried.has(writePath(path)));
+  // The fields are compared as if the deferred move had already happened.
+  const compared = move && last ? { ...last, ...move.to } : last;
+  if (!isMoved) await requireFields(parts, principal, { after, last: compared, isRestored }, placed);
   const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
-  for (const found of markers.filter((one) => !isSameMarker(findEarlier(one), one))) {
+  const isNew = (one: FoundMarker) =>
+    !isSameMarker(findEarlier(one), one) && carried.get(writePath(one.path)) !== markerText(one.marker);
+  for (const found of markers.filter(isNew)) {
     if (isSecretReference(found)) await requireTargets(parts, principal, found);
     // `requireFields` has already checked the original location of a restored recipe.
     else if (found.tag === '!generate' && (isMoved || !isRestored)) requireRecipe(principal, found);
@@ -70,16 +81,13 @@ export async function requirePlaces(
 async function requireFields(
   { store }: PlaceParts,
   principal: Principal,
-  after: PillarDraft,
-  last: PillarDraft | undefined,
-  isRestored: boolean,
+  { after, last, isRestored }: { after: PillarDraft; last: PillarDraft | undefined; isRestored: boolean },
+  markers: readonly FoundMarker[],
 ): Promise<void> {
   // Only a restore can move a recipe's ID, and with it the minions' values, to another location.
   const idsIn = (value: Value = null) =>
     new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? generatedNamesIn(value) : [])]);
-  let fields = markersIn(outlineIn(after)).flatMap((found) =>
-    [...idsIn(found.marker)].map((id) => ({ ...found, id })),
-  );
+  let fields = markers.flatMap((found) => [...idsIn(found.marker)].map((id) => ({ ...found, id })));
   for (let version = last; version !== undefined && fields.length > 0; ) {
     const [held, findEarlier] = [idsIn(outlineIn(version)), createMatcher(version, after)];
     const isElsewhere = pillarAad(version) !== pillarAad(after);
@@ -137,12 +145,15 @@ function outlineIn({ value }: Pick<PillarDraft, 'value'>): Value {
 }
 
 function isSameMarker(earlier: Value | undefined, { tag, marker }: FoundMarker): boolean {
-  if (earlier === undefined || tagOf(earlier) !== tag) return false;
-  const textOf = (one: typeof marker) => canonicalText(tag === '!generate' ? recipeOf(one) : one);
-  return textOf(earlier as typeof marker) === textOf(marker);
+  return tagOf(earlier) === tag && markerText(earlier ?? null) === markerText(marker);
 }
 
-function isSecretReference({ tag }: FoundMarker): boolean {
+/** Identifies what a marker asks for, whatever value it has generated so far. */
+export function markerText(marker: Value): string {
+  return canonicalText(withoutState(marker));
+}
+
+export function isSecretReference({ tag }: FoundMarker): boolean {
   return tag === '!secret-ref' || tag === '!secret-text';
 }
 
@@ -197,11 +208,8 @@ function requireRecipe(principal: Principal, { path, marker }: FoundMarker): voi
 }
 
 async function requireReveal(principal: Principal, place: PillarDraft, purpose: string): Promise<void> {
-  await requireOn(principal, 'secret:reveal', place).catch((thrown) => {
-    throw thrown instanceof ColonnadeError && thrown.code === 'forbidden'
-      ? forbidden(`for this pillar, ${purpose}`)
-      : thrown;
-  });
+  if (await findDenial(() => requireOn(principal, 'secret:reveal', place)))
+    throw forbidden(`for this pillar, ${purpose}`);
 }
 
 function forbidden(where: string): ColonnadeError {

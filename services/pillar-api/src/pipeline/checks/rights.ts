@@ -1,125 +1,137 @@
-// The rights that a stored change needs. For a new change, the route checks the target before it reads anything.
+// The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
+// checks earlier only to guard what it reads or decrypts.
 import { ColonnadeError, type Permission } from '@colonnade/contracts';
-import { deferredOf, type EstateStore, type MinionRecord, type Mutation } from '@colonnade/estate-store';
+import { type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import {
-  type Access,
   requireNamePermission,
   requireOn,
   requirePermission,
+  requireSender,
   selectOn,
 } from '../../auth/rights.ts';
-import { pidOf, writtenPidOf } from '../../effects/mutated.ts';
-import type { Bookkeeping } from '../../estate/estate.ts';
-import type { Change, Door, Fault, Outcome, PillarChange } from '../../estate/pipeline-types.ts';
+import type {
+  Door,
+  Fault,
+  MinionChange,
+  Outcome,
+  PillarChange,
+  RecordChange,
+} from '../../estate/pipeline-types.ts';
 import { isGenerated } from '../../generated/slots.ts';
 import { DOORS, refuses } from '../doors.ts';
-import { requireMemberships } from './new-rights.ts';
+import type { Check } from './check.ts';
 import { type PlaceParts, requirePlaces } from './places.ts';
 
-export type RightsParts = PlaceParts & {
-  store: Pick<EstateStore, 'getCollection' | 'getMinion'> & Access['tree'];
+export const rights: Check = {
+  name: 'rights',
+  finds: 'a missing permission',
+  reads: 'records',
+  async run(parts, { door, principal, records }) {
+    if (principal !== undefined) for (const one of records) await requireRights(parts, principal, door, one);
+    return [];
+  },
 };
 
-type NeverProposed = Bookkeeping['kind'] | `${'task' | 'template'}.${string}`;
+/** The permissions for the records that no scope covers. */
+const ESTATE_WIDE = {
+  authority: 'key:write',
+  history: 'pillar:purge-history',
+  master: 'master:write',
+  protection: 'review:write',
+  repository: 'review:write',
+  schema: 'pillar:write',
+  service: 'service:write',
+} as const satisfies Record<string, Permission>;
 
-/** @throws ColonnadeError `forbidden` unless the principal may make the whole change */
-export async function requireChangeRights(
-  parts: RightsParts,
-  principal: Principal,
-  { door, mutations }: Pick<Change, 'door' | 'mutations'>,
-  { pillars, faults }: Pick<Outcome, 'pillars' | 'faults'>,
-): Promise<void> {
-  for (const mutation of mutations) await requireRecord(parts, principal, mutation);
-  const unsealed = new Set(mutations.filter((one) => deferredOf(one)?.step === 'unseal').map(pidOf));
-  // A deferred move needs `secret:reveal` for the whole estate from whoever applies it, instead of from its author.
-  const moved = new Set(mutations.filter((one) => deferredOf(one)?.step === 'move').map(writtenPidOf));
-  for (const pillar of pillars) {
-    await requirePillar(principal, door, pillar);
-    if (!moved.has(pillar.after?.pid)) await requirePlaces(parts, principal, pillar);
-    if (pillar.before && unsealed.has(pillar.before.pid))
-      await requireOn(principal, 'secret:reveal', pillar.before);
-  }
-  const forced = refuses(door, 'references') ? faults.find(isForcible) : undefined;
-  if (forced !== undefined && !(await mayBreakMerges(principal, pillars))) throw asDenied(forced).error;
-}
-
-/** The switch is exhaustive, so a new kind of mutation doesn't compile until it is listed here. */
-async function requireRecord({ store }: RightsParts, principal: Principal, one: Mutation): Promise<void> {
-  const onEstate = (permission: Permission) => requirePermission(principal.access.whole, permission);
-  const onCollection = (tgtId: string) =>
-    requireOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
-  const onMinion = (tgtId: string) => requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
-  switch (one.kind) {
-    case 'collection.put': {
-      const { id, parentId } = one.record;
-      const before = await store.getCollection(id);
-      await onCollection(before?.id ?? parentId ?? id);
-      if (before === undefined || before.parentId === parentId) return;
-      return parentId === undefined ? onEstate('collection:write') : await onCollection(parentId);
-    }
-    case 'collection.rule':
-      await requireMemberships(principal, [one], []);
-      return await onCollection(one.id);
-    case 'collection.delete':
-      return await onCollection(one.id);
-    case 'minion.put': {
-      const before = await store.getMinion(one.record.master, one.record.id);
-      await requireMemberships(principal, [], [{ before, after: one.record as MinionRecord }]);
-      return await onMinion(one.record.id);
-    }
-    case 'inventory.put':
-      return await onMinion(one.record.id);
-    case 'inventory.delete':
-    case 'minion.delete':
-      return await onMinion(one.id);
-    case 'authority.rotate':
-      return onEstate('key:write');
-    case 'master.put':
-    case 'master.delete':
-      return onEstate('master:write');
-    case 'pillar.purge':
-    case 'pillar.purgeHistory':
-      return onEstate('pillar:purge-history');
-    case 'protection.put':
-    case 'protection.delete':
-    case 'repository.put':
-    case 'repository.delete':
-      return onEstate('review:write');
-    case 'schema.put':
-    case 'schema.delete':
-      return onEstate('pillar:write');
-    // These are checked by their result, in `requirePillar`.
-    case 'pillar.create':
-    case 'pillar.update':
-    case 'pillar.move':
-    case 'pillar.restore':
-    case 'pillar.delete':
-      return;
-    // These only accompany other mutations.
-    case 'minion.ruled':
-    case 'repository.applied':
-    case 'scope.requireUnchanged':
-      return;
-    default:
-      one.kind satisfies NeverProposed;
-      throw new ColonnadeError('forbidden', `a proposal cannot contain a change of the kind ${one.kind}`);
-  }
-}
-
-async function requirePillar(
+/**
+ * A new kind of record doesn't compile until it has a case here or a row in `ESTATE_WIDE`.
+ * @throws ColonnadeError `forbidden`
+ */
+export async function requireRights(
+  parts: PlaceParts,
   principal: Principal,
   door: Door,
-  { before, after }: PillarChange,
+  record: RecordChange,
 ): Promise<void> {
+  const { id: tgtId, master = '' } = record;
+  switch (record.kind) {
+    case 'pillar':
+      return await requirePillar(parts, principal, door, record);
+    case 'collection':
+      return await requireCollection(principal, record);
+    case 'minion':
+      await requireMemberships(principal, record);
+      return await requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+    case 'inventory':
+      if (record.after !== undefined) return await requireSender(principal, master, tgtId);
+      return await requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+    case 'task':
+      return await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
+    case 'template':
+      return await requireOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
+    default:
+      return requirePermission(principal.access.whole, ESTATE_WIDE[record.kind]);
+  }
+}
+
+async function requirePillar(parts: PlaceParts, principal: Principal, door: Door, pillar: PillarChange) {
+  const { before, after, isPurged, deferred } = pillar;
+  const { saltNames } = DOORS[door];
+  if (isPurged) requirePermission(principal.access.whole, 'pillar:purge-history');
   for (const side of [before, after].filter((one) => one !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
     if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
     else await requireOn(principal, 'pillar:write', side);
-    if (DOORS[door].saltNames === 'all') requireNamePermission(principal, side.name);
+    if (saltNames === 'all' || (saltNames === 'written' && side === after))
+      requireNamePermission(principal, side.name);
   }
-  if (after !== undefined && DOORS[door].saltNames === 'written')
-    requireNamePermission(principal, after.name);
+  await requirePlaces(parts, principal, pillar);
+  if (before !== undefined && deferred?.step === 'unseal')
+    await requireOn(principal, 'secret:reveal', before);
+}
+
+/** A rule can select any minion, and the top level is outside every scope, so both need the whole estate. */
+async function requireCollection(
+  principal: Principal,
+  { id, before, after, isRule }: Extract<RecordChange, { kind: 'collection' }>,
+): Promise<void> {
+  const requireAt = (tgtId: string) =>
+    requireOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
+  if (isRule || (after !== undefined && after.rule !== before?.rule))
+    requirePermission(principal.access.whole, 'minion:write');
+  await requireAt(before?.id ?? after?.parentId ?? id);
+  if (before === undefined || after === undefined || before.parentId === after.parentId) return;
+  if (after.parentId === undefined) requirePermission(principal.access.whole, 'collection:write');
+  else await requireAt(after.parentId);
+}
+
+/**
+ * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
+ * on that collection. A moved or renamed minion counts as new, and joins all of its collections again.
+ */
+async function requireMemberships(principal: Principal, { before, after }: MinionChange): Promise<void> {
+  if (after === undefined) return;
+  const named = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
+  for (const tgtId of named(after).symmetricDifference(named(before))) {
+    const hint = `the minion would join or leave the collection ${tgtId}`;
+    await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId }, hint);
+  }
+}
+
+/**
+ * Checks a proposal, which the pipeline has evaluated without a caller, against the rights of its author.
+ * @throws ColonnadeError `forbidden`
+ */
+export async function requireProposalRights(
+  parts: PlaceParts,
+  principal: Principal,
+  door: Door,
+  { records, pillars, faults }: Outcome,
+): Promise<void> {
+  for (const one of records) await requireRights(parts, principal, door, one);
+  const forced = refuses(door, 'references') ? faults.find(isForcible) : undefined;
+  if (forced !== undefined && !(await mayBreakMerges(principal, pillars))) throw asDenied(forced).error;
 }
 
 /**

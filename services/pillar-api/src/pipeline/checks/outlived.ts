@@ -1,0 +1,27 @@
+// Restores and imports generate such values again. This check catches the rest, such as a proposal that was waiting.
+import { ColonnadeError } from '@colonnade/contracts';
+import { showPath } from '@colonnade/value/outline';
+import { nameEnv } from '../../estate/name-env.ts';
+import { ofKind } from '../../estate/pipeline-types.ts';
+import { findOutlived } from '../../generated/outlived.ts';
+import type { Check } from './check.ts';
+
+export const outlived: Check = {
+  name: 'outlived',
+  finds: 'a generated value from before its minion was deleted',
+  reads: 'records',
+  async run({ store }, { proposal, records }) {
+    const pillars = ofKind(records, 'pillar');
+    const inUse = pillars.flatMap(({ before }) => before ?? []);
+    for (const { after, isRestored } of pillars) {
+      if (after === undefined || (proposal === undefined && !isRestored)) continue;
+      const [found] = await findOutlived(store, after, inUse);
+      if (found === undefined) continue;
+      const detail = `${showPath(found.path, after.name)} was generated before ${nameEnv(after.pillarenv)} was deleted, so it may have leaked`;
+      const advice = proposal === undefined ? 'Try again' : 'Close the proposal and propose again';
+      const why = `${detail}. ${advice}, which generates a new value`;
+      return [{ detail, error: new ColonnadeError('precondition_failed', why, { reason: 'outdated' }) }];
+    }
+    return [];
+  },
+};

@@ -1,0 +1,83 @@
+// These changes come straight to the pipeline, as they would from a route that forgot to check its caller.
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { collectionTarget, type Role, rootTarget, type ScopedRole, startCall } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../../test/support/temp.ts';
+import { type Principal, rightsOf } from '../../auth/authenticate.ts';
+import { createReferenceCache } from '../../effects/reference-cache.ts';
+import { actorNamed, type Door } from '../../estate/pipeline-types.ts';
+import { readChanges } from '../../estate/read-snapshot.ts';
+import { createEstate } from '../submit.ts';
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const path = `${owned.use(await tempDir('rights')).path}/estate.sqlite`;
+const store = owned.use(await openSqliteStore({ path }));
+const unused = { checkSyntax: async () => {}, onWritten() {}, onUnsettled() {} };
+const estate = createEstate({
+  ...(unused as unknown as Parameters<typeof createEstate>[0]),
+  store,
+  references: createReferenceCache(store),
+  maxMutations: 1000,
+  createGate: () => (attempt) => attempt.commit({}),
+});
+
+function submit(role: Role | ScopedRole, door: Door, mutation: Mutation) {
+  const held =
+    typeof role === 'string' ? { roles: [role], scopedRoles: [] } : { roles: [], scopedRoles: [role] };
+  const principal = { sub: 'ann', ...rightsOf(held, store) } as Principal;
+  const request = { principal, call: startCall(60_000), isReviewable: true };
+  return estate.submit({ door, actor: { ...actorNamed('ann'), request }, mutations: [mutation] });
+}
+
+const WEB: ScopedRole = { role: 'editor', collections: ['web'] };
+const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' } as const;
+const putCollection = (id: string, parentId?: string): Mutation => ({
+  kind: 'collection.put',
+  expect: id === 'shop' && parentId !== 'web' ? undefined : 'absent',
+  record: { id, name: id, parentId, owner: 'ann' },
+});
+const create = (name: string, target = rootTarget): Mutation => ({
+  kind: 'pillar.create',
+  record: { pid: name, ...target, name, value: 'x', isSecret: false },
+});
+const joining = (...collections: string[]): Mutation => ({
+  kind: 'minion.put',
+  expect: 'absent',
+  record: { master: 'm', id: 'a', collections, registeredBy: 'ann' },
+});
+
+/** Each change, a role that may not make it, and the permission that it lacks. Later ones build on earlier ones. */
+const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
+  ['membership', { kind: 'master.put', expect: 'absent', record: master }, 'editor', 'master:write'],
+  ['membership', putCollection('web'), 'viewer', 'collection:write'],
+  ['membership', putCollection('db'), WEB, 'collection:write'],
+  ['membership', putCollection('shop', 'web'), 'viewer', 'collection:write'],
+  ['membership', putCollection('shop', 'db'), WEB, 'collection:write'],
+  ['membership', joining('db'), { role: 'editor', tgt_types: ['minion'] }, 'minion:write'],
+  ['pillar', create('port', collectionTarget('db', 'ann')), WEB, 'pillar:write'],
+  ['pillar', create('motd'), { role: 'editor', name_prefixes: ['app_'] }, 'pillar:write'],
+  ['pillar', create('schedule'), 'editor', 'pillar:salt-control'],
+  ['pillar', { kind: 'pillar.delete', pid: 'motd', expectTick: undefined }, WEB, 'pillar:write'],
+  ['settings', { kind: 'pillar.purgeHistory', pid: 'port' }, 'editor', 'pillar:purge-history'],
+  ['pillar', { kind: 'pillar.purge', pid: 'motd', expectTick: undefined }, 'editor', 'pillar:purge-history'],
+  ['rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule: undefined }, WEB, 'minion:write'],
+  [
+    'task',
+    { kind: 'template.put', expect: 'absent', record: { id: 't', name: 't', schema: true } },
+    WEB,
+    'pillar:write',
+  ],
+  ['minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }, WEB, 'minion:write'],
+];
+
+test('the pipeline refuses a caller who lacks a permission, before anything is written', async () => {
+  for (const [door, mutation, role, permission] of CHANGES) {
+    const { clock } = await readChanges(store);
+    const refusal = { code: 'forbidden', message: new RegExp(`needs the permission ${permission} `, 'u') };
+    await assert.rejects(submit(role, door, mutation), refusal, mutation.kind);
+    assert.deepEqual((await readChanges(store)).clock, clock);
+    assert.equal((await submit('admin', door, mutation)).clock.tick, clock.tick + 1);
+  }
+});

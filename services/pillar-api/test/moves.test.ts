@@ -1,0 +1,103 @@
+// An editor's files may move secrets, which someone else then finishes, but they may do nothing else to secrets.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { BULK_MEDIA_TYPES, type ColonnadeError } from '@colonnade/contracts';
+import { createApiClient } from '@colonnade/embedded';
+import { apply, approve, assertRefused, createToken, NEW, ok, type Row, type User } from './reviewers.ts';
+import { type ApiWorld, startWorld } from './support.ts';
+
+let world: ApiWorld;
+let admin: User;
+let editor: User;
+let reader: User;
+before(async () => {
+  world = await startWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
+  admin = { ...(await world.tokenOf(['admin'])), url: world.api.url };
+  editor = await createToken(admin, 'editor', 'editor');
+  reader = await createToken(admin, 'reader', 'secret-reader');
+  await ok(admin, 'PUT /review', { enabled: true });
+  await ok(admin, 'POST /pillars', { tgt_type: 'root', name: 'mail', value: 'hunter2', is_secret: true });
+});
+after(() => world[Symbol.asyncDispose]());
+
+const KEPT = { '!secret': null };
+const LINK = { '!secret-ref': 'mail' };
+const PASSWORD = { '!generate': { type: 'password' } };
+const FORM = { db: { pw: KEPT, mail: LINK }, token: KEPT, login: PASSWORD };
+
+/** Creates a collection with the pillar `app`, and a repository that owns it. */
+async function addApp(id: string) {
+  await ok(admin, 'POST /collections', { id, name: id });
+  const outline = { ...FORM, db: { ...FORM.db, pw: { '!secret': 'pw' } }, token: { '!secret': 'token' } };
+  const app = await ok(admin, 'POST /pillars', {
+    tgt_type: 'collection',
+    collection_id: id,
+    name: 'app',
+    outline,
+  });
+  const scope = { kind: 'collection', id };
+  const { clock: seen } = await ok(admin, 'POST /repositories', { id, owns: [scope] });
+  async function send(step: string, name: string, form: object, [from, to]: string[]): Promise<Row> {
+    const moved = [{ from: `collection ${id} ${from}`, to: `collection ${id} ${to}` }];
+    const head = { kind: 'head', records: 2, repository: id, seen, commit: '1'.repeat(40), moved };
+    const records = [head, { ...scope, name: id }, { kind: 'pillar', scope, name, form, hidden: false }];
+    const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+    const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+    return await createApiClient(editor.url, String(editor.token))
+      .stream('POST', `/estate-files/${step}`, { body, headers })
+      .then(
+        (answer) => answer.json() as Promise<Row>,
+        ({ code, message }: ColonnadeError) => ({ code, detail: message }),
+      );
+  }
+  return { app, send };
+}
+
+test('a moved pillar is checked like any other, apart from the move', async () => {
+  const { app, send } = await addApp('checked');
+  const often = { '!generate': { type: 'password', every: '1m' } };
+  const cases: [object, RegExp][] = [
+    [{ ...FORM, motd: LINK }, /secret:reveal for mail .* at motd/u],
+    [{ ...FORM, login: often }, /more often than once an hour/u],
+    [{ ...FORM, motd: Object(app.outline).token }, /to move a secret field to motd/u],
+  ];
+  for (const [form, why] of cases) {
+    const refused = await send('apply', 'app2', form, ['app', 'app2']);
+    assert.equal(refused.code, 'forbidden', JSON.stringify(refused));
+    assert.match(String(refused.detail), why);
+    const { outcome } = await send('plan', 'app2', form, ['app', 'app2']);
+    assert.match(JSON.stringify(Object(outcome).needs), why);
+  }
+});
+
+test('a moved field takes its own references along, but no new ones', async () => {
+  const { app, send } = await addApp('fields');
+  const { db, ...others } = FORM;
+  const run = (database: object) => send('apply', 'app', { ...others, database }, ['app:db', 'app:database']);
+  assert.match(
+    String((await run({ ...db, motd: LINK })).detail),
+    /secret:reveal for mail .* at database:motd/u,
+  );
+  const proposal = await run(db);
+  assert.equal((await ok(reader, `POST /proposals/${proposal.id}/apply`)).state, 'applied');
+  assert.equal((await ok(reader, `POST /pillars/${app.pid}/reveal?field=database:pw`)).value, 'pw');
+});
+
+test("a secret-reader finishes a move with its author's rights, once it is approved", async () => {
+  const { app, send } = await addApp('handed');
+  const lead = await createToken(admin, 'lead', 'viewer');
+  await ok(admin, 'PUT /protections/handed', { collection: 'handed', approvers: ['lead'] }, NEW);
+  const { id } = await send('apply', 'app2', { ...FORM, port: 1 }, ['app', 'app2']);
+  assertRefused(await apply(reader, id), 409, /needs 1 approval/u);
+  assert.equal((await approve(lead, id)).status, 200);
+  for (const user of [editor, lead]) assertRefused(await apply(user, id), 403, /secret:reveal/u);
+  const scoped = await createToken(admin, 'scoped', { role: 'secret-reader', collections: ['handed'] });
+  assertRefused(await apply(scoped, id), 404, /no such proposal/u);
+  assert.equal(Object((await ok(reader, `GET /proposals/${id}/effects`)).may).apply, true);
+  await ok(reader, `POST /proposals/${id}/apply`);
+  const { name, value } = await ok(reader, `POST /pillars/${app.pid}/reveal?field=token`);
+  assert.deepEqual([name, value], ['app2', 'token']);
+
+  const plain = await ok(editor, 'POST /pillars?propose=true', { tgt_type: 'root', name: 'motd', value: 1 });
+  assertRefused(await apply(reader, plain.id), 403, /only its author or an approver/u);
+});

@@ -1,0 +1,181 @@
+// What a host gets when it arrives: never the values of a deleted predecessor, and its proposal even if it boots early.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { BULK_MEDIA_TYPES, estateGenerate, estateRegisterMinion, startCall } from '@colonnade/contracts';
+import { ANY, apply, approve, ask, assertRefused, NEW, ok, type Row, type User } from './reviewers.ts';
+import { type ApiWorld, startWorld } from './support.ts';
+
+let world: ApiWorld;
+let admin: User;
+let lead: User;
+let masterToken: string;
+before(async () => {
+  world = await startWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
+  const userOf = async (role: string, sub: string) => ({
+    ...(await world.tokenOf([role], sub)),
+    url: world.api.url,
+  });
+  [admin, lead] = [await userOf('admin', 'ann'), await userOf('viewer', 'lead')];
+  masterToken = Object((await ok(admin, 'POST /masters', { id: 'edge' })).token).token;
+  await ok(admin, 'PUT /review', { enabled: true });
+});
+after(() => world[Symbol.asyncDispose]());
+
+const PASSWORD = { '!generate': { type: 'password' } };
+const RENEWED = /^login:pw gets a new value, because its minion was deleted/u;
+
+const urlOf = (id: string) => `/masters/edge/minions/${id}`;
+const addHost = (id: string, collections: string[] = []) =>
+  ok(admin, `PUT ${urlOf(id)}`, { collections }, NEW);
+const remove = (path: string) => ok(admin, `DELETE ${path}`, undefined, ANY);
+const reveal = async ({ pid }: Row) => Object((await ok(admin, `POST /pillars/${pid}/reveal`)).value);
+const restore = ({ pid, clock }: Row, headers: object, query = '') =>
+  ok(admin, `POST /pillars/${pid}/restore${query}`, { tick: clock }, headers);
+
+async function addLogin(id: string) {
+  await addHost(id);
+  const outline = { pw: PASSWORD, key: { '!secret': 'from the vendor' } };
+  const target = { tgt_type: 'minion', master: 'edge', minion_id: id };
+  const pillar = await ok(admin, 'POST /pillars', { ...target, name: 'login', outline });
+  return { pillar, stolen: await reveal(pillar) };
+}
+
+async function rebuild(id: string): Promise<void> {
+  await remove(urlOf(id));
+  await addHost(id);
+}
+
+async function assertRenewed(pillar: Row, stolen: Row): Promise<void> {
+  const { pw, key } = await reveal(pillar);
+  assert.deepEqual([typeof pw, key], ['string', stolen.key]);
+  assert.notEqual(pw, stolen.pw);
+}
+
+describe('a generated value does not come back after its minion was deleted', () => {
+  test('through a restore of its pillar, which still works until then', async () => {
+    const { pillar, stolen } = await addLogin('one');
+    await remove(`/pillars/${pillar.pid}`);
+    assert.equal((await restore(pillar, NEW)).warnings, undefined);
+    assert.deepEqual(await reveal(pillar), stolen);
+
+    await remove(`/pillars/${pillar.pid}`);
+    await rebuild('one');
+    const renewed = await restore(pillar, NEW);
+    assert.match(String(renewed.warnings), RENEWED);
+    await assertRenewed(pillar, stolen);
+    const second = await reveal(pillar);
+    assert.match(String((await restore(pillar, ANY)).warnings), RENEWED);
+    await assertRenewed(pillar, stolen);
+    await restore(renewed, ANY);
+    assert.deepEqual(await reveal(pillar), second);
+  });
+
+  test('through a restore of its scope', async () => {
+    const { pillar, stolen } = await addLogin('two');
+    await remove(`/pillars/${pillar.pid}`);
+    await rebuild('two');
+    const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
+    const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
+    assert.match(String(preview.warnings), RENEWED);
+    assert.equal(preview.refusal, undefined);
+    const done = await ok(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
+    assert.deepEqual(done.warnings, preview.warnings);
+    await assertRenewed(pillar, stolen);
+  });
+
+  test('through a proposal from before the deletion', async () => {
+    const { pillar, stolen } = await addLogin('three');
+    await remove(`/pillars/${pillar.pid}`);
+    const early = await restore(pillar, NEW, '?propose=true');
+    await rebuild('three');
+    assertRefused(await apply(admin, early.id), 412, /login:pw was generated before .*three was deleted/u);
+    const late = await restore(pillar, NEW, '?propose=true');
+    await ok(admin, `POST /proposals/${late.id}/apply`);
+    await assertRenewed(pillar, stolen);
+  });
+
+  test('through a rename, although the renamed minion keeps its own history', async () => {
+    const old = await addLogin('four');
+    const spare = await addLogin('spare');
+    await remove(`/pillars/${old.pillar.pid}`);
+    await remove(urlOf('four'));
+    await ok(admin, `POST ${urlOf('spare')}/move`, { id: 'four' }, ANY);
+    await ok(admin, `POST /pillars/${spare.pillar.pid}/rotate`, { field: 'pw' });
+    assert.equal((await restore(spare.pillar, ANY)).warnings, undefined);
+    assert.deepEqual(await reveal(spare.pillar), spare.stolen);
+    await remove(`/pillars/${spare.pillar.pid}`);
+    await restore(old.pillar, NEW);
+    await assertRenewed(old.pillar, old.stolen);
+  });
+
+  test("through an import of an earlier export, nor from a collection's recipe", async () => {
+    const { pillar, stolen } = await addLogin('five');
+    await ok(admin, 'POST /collections', { id: 'keys', name: 'keys' });
+    await ok(admin, `PUT ${urlOf('five')}`, { collections: ['keys'] }, ANY);
+    const outline = { '!generate': { type: 'password', per: 'minion' } };
+    const target = { tgt_type: 'collection', collection_id: 'keys' };
+    const recipe = await ok(admin, 'POST /pillars', { ...target, name: 'host_key', outline });
+    const name = `generated/${Object(recipe.outline)['!generate'].state.id}`;
+    const merger = await world.bus.as('pillar-merger');
+    const findOwn = async (wanted: string) => {
+      const asked = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
+      await merger.request(estateGenerate, asked, startCall(30_000));
+      const { items } = await ok(admin, 'POST /pillars/list', { master: 'edge', minion_id: 'five' });
+      return (items as Row[]).find((one) => one.name === wanted) ?? assert.fail(JSON.stringify(items));
+    };
+    const stolenKey = String(await reveal(await findOwn(name)));
+    const exported = await (await world.admin.stream('GET', '/export?format=json', {})).text();
+    const records = exported.split('\n').filter((line) => /"pillar".*"five"/u.test(line));
+    assert.equal(records.length, 2);
+
+    await remove(`/pillars/${pillar.pid}`);
+    await remove(urlOf('five'));
+    await addHost('five', ['keys']);
+    const newKey = String(await reveal(await findOwn(name)));
+    assert.notEqual(newKey, stolenKey);
+    const body = new Blob([records.join('\n')]).stream();
+    const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+    const answer = await world.admin.stream('POST', '/import?replace_secrets=true', { body, headers });
+    const { warnings } = (await answer.json()) as { warnings: Row[] };
+    assert.equal(warnings.filter(({ detail }) => /its minion was deleted/u.test(`${detail}`)).length, 2);
+    await assertRenewed(await findOwn('login'), stolen);
+    assert.equal(String(await reveal(await findOwn(name))), newKey);
+  });
+});
+
+describe('a host that boots before its proposal is applied', () => {
+  before(async () => {
+    await ok(admin, 'POST /collections', { id: 'shop', name: 'shop' });
+    await ok(admin, 'POST /pillars', {
+      tgt_type: 'collection',
+      collection_id: 'shop',
+      name: 'port',
+      value: 1,
+    });
+    await ok(admin, 'PUT /protections/shop', { collection: 'shop', approvers: ['lead'] }, NEW);
+  });
+
+  async function approveAndBoot(minion_id: string): Promise<unknown> {
+    const { id } = await ok(admin, `PUT ${urlOf(minion_id)}?propose=true`, { collections: ['shop'] }, NEW);
+    assert.equal((await approve(lead, id)).status, 200);
+    const asked = { token: masterToken, master: 'edge', minion_id };
+    await (await world.bus.as('pillar-merger')).request(estateRegisterMinion, asked, startCall(30_000));
+    return id;
+  }
+
+  test('keeps the proposal and its approval', async () => {
+    const id = await approveAndBoot('shop-1');
+    assert.equal((await ok(lead, `GET /proposals/${id}`)).outdated, undefined);
+    assert.equal((await ok(lead, `POST /proposals/${id}/apply`)).state, 'applied');
+    assert.deepEqual((await ask(admin, `GET ${urlOf('shop-1')}`)).collections, ['shop']);
+  });
+
+  test('outdates it if someone has given the host a pillar or a collection', async () => {
+    const [first, second] = [await approveAndBoot('shop-2'), await approveAndBoot('shop-3')];
+    const target = { tgt_type: 'minion', master: 'edge', minion_id: 'shop-2' };
+    await ok(admin, 'POST /pillars', { ...target, name: 'sudoers', value: 'ALL' });
+    await ok(admin, 'POST /collections', { id: 'tools', name: 'tools' });
+    await ok(admin, `PUT ${urlOf('shop-3')}`, { collections: ['tools'] }, ANY);
+    for (const id of [first, second]) assertRefused(await apply(lead, id), 412, /the minion .* was created/u);
+  });
+});
