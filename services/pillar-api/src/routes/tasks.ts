@@ -1,7 +1,7 @@
 import { ColonnadeError, type ScopeTarget, taskTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
 import { taskEvent } from '../estate/estate-events.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
@@ -29,6 +29,10 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
   });
   return [
     implement('POST /tasks', async (input) => {
+      const { principal, body } = input;
+      for (const name of [...body.pillars.map((one) => one.name), ...(body.from_defaults ?? [])]) {
+        requireNamePermission(principal, name);
+      }
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks',
@@ -55,7 +59,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
           return { view: { ...view, pillars } };
         },
       );
-      const made = { ...view, ...(await identities.issue(input.principal, view.id, input.call)) };
+      const made = { ...view, ...(await identities.issue(principal, view.id, input.call)) };
       return { body: made, location: `/tasks/${encodeURIComponent(view.id)}`, replayed };
     }),
     implement('GET /tasks', async (input) => {

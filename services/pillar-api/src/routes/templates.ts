@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, missing } from '@colonnade/contracts';
+import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { selectOn } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
 import { templateEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
@@ -22,7 +22,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     what: 'template',
     find: ({ tpl_id }: { tpl_id: string }) => estate.store.getTemplate(tpl_id),
     view: viewTemplate,
-    target: ({ id }) => ({ tgtType: 'task_tpl', tgtId: id }),
+    target: ({ id }) => itself(id),
     large: { cursorOf: ({ id }) => id, shown: ({ schema }) => schema },
   });
   const checkSchema = async (principal: Principal, schema: Value) => {
@@ -42,6 +42,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     implement('POST /tasks/templates', async (input) => {
       const { principal, body, conditions } = input;
       const id = body.id ?? randomBytes(12).toString('hex');
+      await requireOn(principal, 'pillar:write', itself(id));
       await checkSchema(principal, body.schema);
       const { replayed, view } = await idempotency.once(
         input,
@@ -128,6 +129,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     implement('PUT /tasks/template/:tpl_id/defaults', async (input) => {
       const { principal, body } = input;
       const { id } = await templates.find({ ...input, permission: 'estate:read' });
+      for (const { name } of body.pillars) requireNamePermission(principal, name);
       const change = { pillars: body.pillars, remove: body.remove ?? [] };
       const mutations = await draftDefaults({ store: estate.store, kms }, input, id, change);
       if (mutations.length > 0) {
@@ -138,4 +140,8 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       return { body: await viewSaved(principal, id) };
     }),
   ];
+}
+
+function itself(id: string): ScopeTarget {
+  return { tgtType: 'task_tpl', tgtId: id };
 }
