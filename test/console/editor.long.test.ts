@@ -196,6 +196,18 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
   });
 
+  test('saving a key that an override hides gets a warning', async () => {
+    await write.pillar(SHOPS, 'proxy', fromPlain({ port: 3128 }));
+    const own = { tgt_type: 'minion', master: MASTER, minion_id: 'shop-2.example' };
+    await write.pillar(own, 'proxy', fromPlain({ port: 8080 }));
+    await open('proxy');
+    await field().fill('port: 3128\ntls: true');
+    await save();
+    await tab.sees(
+      'Warning: proxy is not deep-merged, so the mapping in minion shop-2.example hides proxy:tls',
+    );
+  });
+
   test('a hidden lower layer does not hide an override without asking', async () => {
     await postOutline(ROOT, 'relay', { host: 'relay-0' }, true);
     await write.pillar(SHOPS, 'relay', fromPlain({ host: 'relay-1', port: 25 }));

@@ -146,8 +146,10 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.go('collections/debian');
     await activate('Membership rule…');
     await tab.sees('Enter a pattern for minion_id');
-    await field('Field').selectOption('os.name');
+    await field('Field').selectOption('os.service_pack');
     await enter('Pattern', 'Deb*');
+    await tab.sees('Warning: the rule of debian tests os.service_pack, but no inventory has this field');
+    await field('Field').selectOption('os.name');
     await tab.sees(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
     assert.deepEqual(await members(), []);
     await activate('Save');

@@ -172,3 +172,20 @@ test('a glob with a subnet gets a warning, and is still stored', async () => {
   assert.match(notes, /warning: the pattern for ips looks like a subnet/u);
   assert.equal(changes.length, 1);
 });
+
+test("setting or previewing a rule prints the server's warnings", async () => {
+  await using dir = await tempDir('doubt');
+  const file = path.join(dir.path, 'rule.yaml');
+  await writeFile(file, '{field: os.version, op: eq, value: 12}');
+  const none = { count: 0, minions: [] };
+  const body = { matching: none, joining: none, leaving: none, warnings: ['never equal'] };
+  const answers = {
+    ...ANSWERS,
+    'PUT /collections/debian/rule': { body },
+    'POST /collections/debian/rule/preview': { body },
+  };
+  for (const verb of ['set', 'preview']) {
+    const { notes } = await runWithStub(['collection', 'rule', verb, 'debian', '--file', file], answers);
+    assert.match(notes, /warning: never equal/u, verb);
+  }
+});

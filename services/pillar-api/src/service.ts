@@ -21,6 +21,7 @@ import { createEmergencySearch } from './approvals/emergencies.ts';
 import { createGate } from './approvals/gate.ts';
 import { removeEnded } from './approvals/upkeep.ts';
 import { readOidc } from './auth/oidc.ts';
+import { listSignInRoles } from './auth/sign-in-roles.ts';
 import { readSignInSetup } from './auth/sign-in-setup.ts';
 import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
@@ -167,6 +168,7 @@ export async function createPillarApi(
   const references = createReferenceCache(store);
   const lifecycle = createLifecycle(store, bus, config.deletionHooks);
   const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
+  const oidc = readOidc(config, signInSetup.signInSettings?.people);
   const estate = createEstate({
     store,
     kms,
@@ -174,6 +176,7 @@ export async function createPillarApi(
     references,
     lifecycle,
     createGate: (parts) => createGate({ ...parts, hasOlderApi: createOlderApiCheck(bus) }),
+    listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCheck(bus, store),
     describeWrite: (change, outcome) =>
       describeWrite(
@@ -256,7 +259,6 @@ export async function createPillarApi(
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
   served = stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
-  const oidc = readOidc(config, signInSetup.signInSettings?.people);
   const idempotency = createIdempotency(store, kms);
   const publicUrl = signInSetup.signInSettings?.url;
   const routes = allRoutes({

@@ -1,6 +1,6 @@
 // The shared code path for writes that may be held by a protection or that affect a scope owned by a repository.
 import type { Request } from '@colonnade/api-client/operations';
-import type { OperationName, ProposalView } from '@colonnade/contracts';
+import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
 import { type Answer, call, detailsOf, user, withReason } from './client.ts';
 import { findOwner } from './owner.ts';
@@ -40,6 +40,16 @@ export class Proposed extends Error {
   }
 }
 
+/** The writes of a pillar's value. Counting their minions would delay them, so ask only for the warnings. */
+const WARNED: readonly OperationName[] = ['POST /pillars', 'PUT /pillars/:pid', 'PUT /pillars/:pid/outline'];
+const ASK_FOR_WARNINGS = { prefer: 'outcome; affected=omit' };
+const warnings: string[] = [];
+
+/** Returns the warnings about the writes since the last call. */
+export function takeWarnings(): string[] {
+  return warnings.splice(0);
+}
+
 /** Holds the most recent reason while `writeEach` is running. */
 let series: { reason: string } | undefined;
 /** The reason typed in a dialog for the last write that failed, so that the next attempt can suggest it. */
@@ -66,8 +76,12 @@ export async function write<N extends OperationName>(
   };
   const send = async ({ way, reason }: Reply) => {
     const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
-    const headers = withReason(reason, request.headers);
+    const headers = withReason(reason, {
+      ...request.headers,
+      ...(WARNED.includes(name) && ASK_FOR_WARNINGS),
+    });
     const answer = await call(name, { ...request, query, headers } as Request<N>);
+    warnings.push(...((answer as { outcome?: WriteOutcome } | undefined)?.outcome?.warnings ?? []));
     unsaved = undefined;
     return answer;
   };

@@ -2,7 +2,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
 import { refresh } from '../api/load.ts';
-import { writeEach } from '../api/write.ts';
+import { takeWarnings, writeEach } from '../api/write.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatCount } from '../lib/format.ts';
 import { Button } from './controls.tsx';
@@ -14,9 +14,10 @@ type Message = { text: string; undo?: Write | readonly Write[]; link?: { href: s
 
 const message = signal<Message | undefined>(undefined);
 
-/** Shows a confirmation with an optional Undo button, and refreshes the screen. */
+/** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
 export function announce(text: string, undo?: Message['undo']): void {
-  message.value = { text, undo };
+  const warnings = takeWarnings().map((warning) => `Warning: ${warning}.`);
+  message.value = { text: [text, ...warnings].join(' '), undo };
   refresh();
 }
 

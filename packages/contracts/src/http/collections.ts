@@ -3,7 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
 import { COMPARISONS, type CollectionRule, conditionsOf } from '../pillars/rules.ts';
-import { pageOf, zPageQuery } from './common.ts';
+import { pageOf, zPageQuery, zWarnings } from './common.ts';
 import { operation } from './operation.ts';
 
 /** A collection's display name. Unlike the ID, it has no effect on behavior. */
@@ -153,6 +153,7 @@ const zRulePreview = z.strictObject({
   joining: zSomeMinions,
   /** Minions that are members only through the current rule, and would no longer match. */
   leaving: zSomeMinions,
+  warnings: zWarnings,
 });
 export type RulePreview = z.infer<typeof zRulePreview>;
 
@@ -215,7 +216,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     reviewable: true,
     body: zCollectionRule,
-    answer: zCollectionView,
+    answer: zCollectionView.extend({ warnings: zWarnings }),
     ifMatch: '/collections/:id',
     example: {
       params: { id: 'web' },

@@ -70,7 +70,7 @@ export const zPlanOutcome = z.strictObject({
   coverage: z.array(zCoverage),
   /** The number of pillar names that have more rows than `effects` lists. A proposal has `more_paths` instead. */
   effects_more: int().optional(),
-  /** Up to 100 written pillars that have no effect, or whose references replace a mapping. Omitted if empty. */
+  /** Up to 100 probable mistakes. `pillarenv` and `name` are empty unless it is about a pillar. Omitted if empty. */
   warnings: z
     .array(z.strictObject({ pillarenv: z.string(), name: z.string(), detail: z.string() }))
     .optional(),

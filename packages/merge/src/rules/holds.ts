@@ -97,7 +97,7 @@ function itemsOf(value: Value | undefined): readonly Value[] {
   return Array.isArray(value) ? value : [value];
 }
 
-function factOf(field: string, facts: InventoryFacts): Value | undefined {
+export function factOf(field: string, facts: InventoryFacts): Value | undefined {
   const [first, second, ...deeper] = field.split('.');
   if (first === 'properties') return propertyOf(facts.properties, [second ?? '', ...deeper]);
   if (first === 'os') return facts.os?.[second as keyof NonNullable<InventoryFacts['os']>];

@@ -43,6 +43,7 @@ export type OidcIdentity = HeldRoles & {
 };
 
 export type Oidc = {
+  groupRoles: readonly GroupRole[];
   /** @throws ColonnadeError `unauthorized` | `unavailable` if the issuer's keys cannot be fetched */
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
 };
@@ -76,6 +77,7 @@ function createOidc(options: OidcOptions): Oidc {
     maxTokenAge: options.maxAgeS,
   };
   return {
+    groupRoles: options.groupRoles,
     async verify(token, nowMs) {
       const claims = await verifyIssuerToken(token, keys, { ...rules, currentDate: new Date(nowMs) }, WORDS);
       const sub = userNameIn(claims, options.subClaim, WORDS);

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import { targetsOf } from '../effects/graph.ts';
+import { isMapping } from '@colonnade/value';
 import { newValueOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Change, Outcome } from '../estate/pipeline-types.ts';
@@ -10,7 +10,7 @@ import type { Warning } from './warnings.ts';
 const MOST_CHANGES = 100;
 const LONGEST_MS = 5000;
 
-/** Collects the changes of a dry run, to warn about pillars that lose and references that replace a mapping. */
+/** Collects the changes of a dry run, to warn about pillars that lose or that hide a mapping. */
 export function createMergeWarnings(showsEffects: boolean) {
   const lines = new Map<string, number>();
   const mutations: ImportChange[] = [];
@@ -50,5 +50,6 @@ export function createMergeWarnings(showsEffects: boolean) {
 
 function isSuspect(mutation: ImportChange): boolean {
   if (mutation.kind === 'pillar.create' && mutation.record.tgtType === 'collection') return true;
-  return Boolean(targetsOf({ value: newValueOf(mutation) })?.length);
+  // This includes outlines, which are stored as mappings.
+  return isMapping(newValueOf(mutation));
 }

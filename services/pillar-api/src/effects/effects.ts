@@ -69,10 +69,12 @@ type Options = {
   onDependencies?(dependencies: Dependencies): void;
   /** Not called if the change names only a few minions. */
   onCoverage?: ((coverageOf: CoverageOf) => void) | undefined;
-  /** Called with the written pillars that lose, or whose references replace a mapping. */
+  /** Called with the written pillars that lose, or that hide a mapping or are hidden by one. */
   onWarnings?: ((warnings: MergeWarning[]) => void) | undefined;
   /** Checks whether any written pillar loses. By default, only new ones in collections with a rule are checked. */
   suspectsAll?: boolean;
+  /** Compares only the minions with these scopes. */
+  among?: readonly string[] | undefined;
   signal?: AbortSignal | undefined;
 };
 
@@ -189,7 +191,7 @@ async function compareAll(
   view: EstateView,
   change: EstateChange,
   graphs: readonly Graph[],
-  options: Options & { fromNothing?: boolean; among?: readonly string[] | undefined },
+  options: Options & { fromNothing?: boolean },
   held: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
   const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
@@ -253,7 +255,7 @@ async function compareAll(
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
-  const surprises = options.onWarnings && createSurprises(change, options.suspectsAll);
+  const surprises = options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
   const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
   const coverage = !among && options.onCoverage ? createCoverage(sides[1].tree) : undefined;
   const pages = isWide && !among ? allMinions(view, change) : namedMinions(view, change, among ?? changed);

@@ -1,10 +1,9 @@
-// Finds results of a change that are easy to miss: a new value that loses, a reference that drops a mapping, and a
-// certificate that lasts too long.
+// Finds results of a change that are easy to miss: a new value that loses, a reference or mapping that hides
+// another mapping, and a certificate that lasts too long.
 import {
   MERGE_OPTIONS,
   type MergeWarning,
   quantity,
-  readOutline,
   warnAboutMergeOptions,
   warnOfLongCertificates,
 } from '@colonnade/contracts';
@@ -12,9 +11,10 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { traceMerge } from '@colonnade/merge';
 import { entriesOf, isMapping, type Value } from '@colonnade/value';
 import { findDifferences } from '@colonnade/value/diff';
-import { findField, isMarker, markersIn, outlineOf, showPath, tagOf } from '@colonnade/value/outline';
-import { targetsOf } from './graph.ts';
+import { findField, isMarker, markersIn, showPath, tagOf } from '@colonnade/value/outline';
+import { createHiddenKeys } from './hidden-keys.ts';
 import { layersOf, type Scope } from './merging.ts';
+import { contentOf, placeOf } from './pillar-content.ts';
 import type { EstateChange } from './read-change.ts';
 
 /** A written pillar that may deserve a warning. */
@@ -33,7 +33,11 @@ type Suspect = {
 
 const MOST_WARNINGS = 100;
 
-export function createSurprises({ pillars: { removed, added }, fleets }: EstateChange, suspectsAll = false) {
+/** @param isSample only some minions are added, which can't show that a value loses for all of them */
+export function createSurprises(change: EstateChange, suspectsAll = false, isSample = false) {
+  const { pillars, fleets } = change;
+  const { removed, added } = pillars;
+  const hiddenKeys = createHiddenKeys(change);
   const former = new Map(removed.map((pillar) => [pillar.pid, pillar]));
   const suspects = new Map<PillarRecord, Suspect>();
   for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS)) {
@@ -42,7 +46,7 @@ export function createSurprises({ pillars: { removed, added }, fleets }: EstateC
     const references = referencesIn(pillar).filter((path) => !known.has(showPath(path)));
     const hasRule = pillar.tgtType === 'collection' && Boolean(fleets[1].collections.get(pillar.tgtId)?.rule);
     const written = suspectsAll || (before === undefined && hasRule) ? findWritten(pillar, before) : [];
-    const mayLose = written.length > 0 && !isPlaceholder(contentOf(pillar));
+    const mayLose = !isSample && written.length > 0 && !isPlaceholder(contentOf(pillar));
     // After a single write, the CLI warns of long certificates itself, so that scripts and scoped roles are told too.
     const details =
       pillar.isSecret && !suspectsAll
@@ -66,6 +70,7 @@ export function createSurprises({ pillars: { removed, added }, fleets }: EstateC
   return {
     /** @param shared the scopes of one minion after the change, without its own */
     add(shared: readonly Scope[], own: Scope | undefined): void {
+      hiddenKeys.add(shared, own);
       if (suspects.size === 0) return;
       const isFirst = !byScopes.has(shared);
       const ofShared = byScopes.get(shared) ?? suspectsIn(shared);
@@ -86,6 +91,10 @@ export function createSurprises({ pillars: { removed, added }, fleets }: EstateC
           detail,
         })),
       );
+      const losers = [...suspects].flatMap(([pillar, one]) =>
+        describeLoss(pillar, one).length > 0 ? pillar : [],
+      );
+      warnings.push(...hiddenKeys.result(new Set(losers)).slice(0, MOST_WARNINGS));
       // Plans and imports find this one while they read their records.
       for (const { pillarenv, name, value } of suspectsAll ? added : [])
         warnings.push(
@@ -152,12 +161,6 @@ function overlaps(one: readonly string[], other: readonly string[]): boolean {
   return one.every((key, i) => i >= other.length || key === other[i]);
 }
 
-/** Returns the pillar as an outline, or undefined if it is a whole secret or cannot be read. */
-function contentOf(pillar: PillarRecord): Value | undefined {
-  if (!pillar.isSecret) return outlineOf(pillar.value);
-  return targetsOf(pillar) && readOutline(pillar.value)?.value;
-}
-
 function referencesIn(pillar: PillarRecord): string[][] {
   return markersIn((pillar.isSecret ? contentOf(pillar) : null) ?? null)
     .filter(({ tag }) => tag === '!ref' || tag === '!secret-ref')
@@ -167,8 +170,4 @@ function referencesIn(pillar: PillarRecord): string[][] {
 /** A pillar that holds only nulls is meant to lose, because it only sets the order of keys. */
 function isPlaceholder(value: Value | undefined): boolean {
   return value === null || (isMapping(value) && entriesOf(value).every(([, item]) => isPlaceholder(item)));
-}
-
-function placeOf({ tgtType, tgtId, pillarenv }: PillarRecord): string {
-  return tgtType === 'collection' || tgtType === 'minion' ? `${tgtType} ${tgtId}` : pillarenv;
 }

@@ -55,6 +55,8 @@ export type Actor = {
   request?: { principal: Principal; call: Call; isReviewable: boolean };
   /** Set if the caller asked to be told what the write did. It is called once a single pillar has been written. */
   onOutcome?: ((outcome: WriteOutcome) => void) | undefined;
+  /** The outcome must not wait for a count of the affected minions. */
+  omitsAffected?: boolean;
 };
 
 /** Returns the actor for a change that is not part of a user's request. */

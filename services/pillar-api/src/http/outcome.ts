@@ -4,13 +4,20 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Actor } from '../estate/pipeline-types.ts';
 
 const PREFERS_OUTCOME = /(?:^|,)\s*outcome\s*(?:[,;]|$)/iu;
+const OMITS_AFFECTED = /(?:^|,)\s*outcome\s*;\s*affected=omit\s*(?:[,;]|$)/iu;
 
-/** Returns undefined unless the operation has an outcome and the request asks for it. */
-export function collectOutcome(operation: Operation, request: FastifyRequest): Actor['onOutcome'] {
-  const { prefer = '' } = request.headers;
-  if (!hasOutcome(operation) || !PREFERS_OUTCOME.test(String(prefer))) return undefined;
-  return (outcome) => {
-    request.outcome = outcome;
+/** Returns nothing unless the operation has an outcome and the request asks for it. */
+export function collectOutcome(
+  operation: Operation,
+  request: FastifyRequest,
+): Pick<Actor, 'onOutcome' | 'omitsAffected'> {
+  const prefer = String(request.headers.prefer);
+  if (!hasOutcome(operation) || !PREFERS_OUTCOME.test(prefer)) return {};
+  return {
+    omitsAffected: OMITS_AFFECTED.test(prefer),
+    onOutcome(outcome) {
+      request.outcome = outcome;
+    },
   };
 }
 

@@ -98,11 +98,11 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     /** @param to returns the updated record and the change to write */
     change:
       <I extends Changing<P>>(to: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>) =>
-      async (input: I): Promise<Answer<V>> => {
+      async (input: I): Promise<Answer<V> & { warnings: readonly string[] }> => {
         const { record, ...drafts } = await to(await findToChange(input), input);
-        const { clock, atMs } = await estate.submit({ actor: input.actor, ...drafts });
+        const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...drafts });
         const written = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
-        return { body: view({ ...record, ...written } as unknown as R, clock.incarnation) };
+        return { body: view({ ...record, ...written } as unknown as R, clock.incarnation), warnings };
       },
     /** @param asFault turns a failed write into the client's error */
     remove:

@@ -169,7 +169,7 @@ function parametersOf(operation: Operation): Json[] {
     hasOutcome(operation)
       ? header(
           'Prefer',
-          '`outcome` adds the field `outcome` to the response, which says what changed and for how many minions. Counting them can delay the write by up to three seconds.',
+          '`outcome` adds the field `outcome` to the response, which says what changed and for how many minions. Counting them can delay the write by up to three seconds, which `outcome; affected=omit` avoids.',
         )
       : [],
     answers?.includes('text/event-stream')

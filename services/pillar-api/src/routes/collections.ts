@@ -13,6 +13,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission, selectOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { collectionEvent } from '../estate/estate-events.ts';
+import { foretell } from '../estate/foretell.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
@@ -121,10 +122,18 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         (thrown, { id }) => asStillUsed(thrown, id),
       ),
     ),
-    implement('PUT /collections/:id/rule', (input) => setRule(ruleText(input.body))(input)),
+    implement('PUT /collections/:id/rule', async (input) => {
+      const { body, warnings } = await setRule(ruleText(input.body))(input);
+      return { body: body && { ...body, ...(warnings.length > 0 && { warnings: [...warnings] }) } };
+    }),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
-      return { body: await previewRule(estate.store, id, input.body.rule) };
+      const { rule } = input.body;
+      const mutations = [
+        { kind: 'collection.rule', id, expect: undefined, rule: ruleText(rule) ?? undefined },
+      ] as const;
+      const warned = await foretell(estate, input.principal.sub, { door: 'rule', mutations });
+      return { body: { ...(await previewRule(estate.store, id, rule)), ...warned } };
     }),
     implement('DELETE /collections/:id/rule', setRule(undefined)),
   ];

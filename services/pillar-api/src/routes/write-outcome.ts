@@ -1,7 +1,7 @@
 // Describes a write to one pillar: how its value changes, which minions that affects, and what the writer may regret.
-import { isWholeSecret, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
-import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import { isWholeSecret, minionEnv, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
+import { createSubtrees, type EstateStore, type PillarDraft } from '@colonnade/estate-store';
+import { isMapping, type Value } from '@colonnade/value';
 import { isRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { isMarker, markersIn, outlineOf, showPath } from '@colonnade/value/outline';
@@ -17,6 +17,8 @@ type Parts = { store: EstateStore; references: ReferenceCache; logFailure(error:
 const MOST_CHANGES = 10;
 /** The write waits for the comparison of all minions, so give up on counting them after this many milliseconds. */
 const LONGEST_MS = 3000;
+/** Without a count, the warnings come from this many of the pillar's minions. */
+const SAMPLED = 50;
 
 /** Returns undefined unless the change is a direct write to exactly one pillar. */
 export async function describeWrite(
@@ -37,8 +39,12 @@ export async function describeWrite(
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
   const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
-  const isCounted = readsAll && !isRotation(contentOf(before), contentOf(after));
+  const isCounted = readsAll && !actor.omitsAffected && !isRotation(contentOf(before), contentOf(after));
   const counted = isCounted ? await countMinions(parts, mutations) : undefined;
+  const isSampled = readsAll && counted === undefined && after !== undefined && isMapping(after.value);
+  const compared = isSampled
+    ? await countMinions(parts, mutations, () => sampleMinions(parts.store, after))
+    : counted;
   return {
     verb,
     pillar: viewPlace(pillar),
@@ -47,7 +53,7 @@ export async function describeWrite(
     changes_more: Math.max(0, changes.length - MOST_CHANGES),
     repository: owner === undefined ? undefined : { id: readsAll ? owner : undefined },
     ...counted,
-    warnings: [...warnings.map(({ detail }) => detail), ...(counted?.warnings ?? [])],
+    warnings: [...warnings.map(({ detail }) => detail), ...(compared?.warnings ?? [])],
   };
 }
 
@@ -97,6 +103,7 @@ function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
 async function countMinions(
   { store, references, logFailure }: Parts,
   mutations: Outcome['mutations'],
+  sample?: () => Promise<string[]>,
 ): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
   const signal = AbortSignal.timeout(LONGEST_MS);
   const warnings: string[] = [];
@@ -104,6 +111,7 @@ async function countMinions(
   try {
     const { affected: count, changes } = await findEffects(store, references, mutations, {
       signal,
+      among: await sample?.(),
       suspectsAll: true,
       onWarnings: (found) => warnings.push(...found.map(({ detail }) => detail)),
       onCoverage(found) {
@@ -116,4 +124,16 @@ async function countMinions(
     if (!signal.aborted) logFailure(thrown);
     return undefined;
   }
+}
+
+/** Returns the scopes of the first minions that get a pillar. */
+async function sampleMinions(
+  store: EstateStore,
+  { tgtType, tgtId, pillarenv }: PillarDraft,
+): Promise<string[]> {
+  if (tgtType !== 'root' && tgtType !== 'collection') return [pillarenv];
+  const filter =
+    tgtType === 'root' ? {} : { collections: [...createSubtrees(await store.listCollections())([tgtId])] };
+  const { rows } = await store.listMinions(filter, { after: undefined, limit: SAMPLED });
+  return rows.map(({ id, master }) => minionEnv(id, master));
 }

@@ -37,6 +37,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const isCurrent = rested === read && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
   const trial = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
+  const warnings = [...(rule ? warnAboutRule(rule) : []), ...(matches?.warnings ?? [])];
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
@@ -68,7 +69,9 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
           {usesInventory(draft) &&
             'Anyone who can send inventories controls which minions join and get the secrets.'}
         </small>
-        {rule && warnAboutRule(rule).map((warning) => <p key={warning}>Warning: {warning}.</p>)}
+        {warnings.map((warning) => (
+          <p key={warning}>Warning: {warning}.</p>
+        ))}
         <div class="outlook" role="status" aria-busy={!isCurrent}>
           {fault !== undefined ? (
             <p>{fault}</p>

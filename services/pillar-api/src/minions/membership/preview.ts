@@ -27,7 +27,7 @@ export async function previewRule(
     joining: { count: 0, minions: [] },
     leaving: { count: 0, minions: [] },
   };
-  const add = (group: keyof RulePreview, minion: MinionRecord) => {
+  const add = (group: Exclude<keyof RulePreview, 'warnings'>, minion: MinionRecord) => {
     preview[group].count += 1;
     if (preview[group].count <= MINIONS_NAMED) preview[group].minions.push(keyOf(minion));
   };

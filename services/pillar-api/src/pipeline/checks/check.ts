@@ -1,3 +1,4 @@
+import type { Scope } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { OwnNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
@@ -26,6 +27,8 @@ export type CheckParts = {
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   kms: Pick<Kms, 'listAuthorities'>;
   checkSyntax(mutations: Change['mutations']): Promise<void>;
+  /** The roles that the settings give to groups and CI jobs. */
+  listSignInRoles(): readonly (Scope & { holder: string })[];
 };
 
 export type Subject = Pick<Change, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> &

@@ -3,7 +3,9 @@ import type { Check } from './check.ts';
 import { references, schemas } from './effects.ts';
 import { outlived } from './outlived.ts';
 import { certificates, recipeLimit } from './recipes.ts';
+import { renamedScopes } from './renamed-scopes.ts';
 import { rights } from './rights.ts';
+import { ruleFields } from './rule-fields.ts';
 import { syntax } from './syntax.ts';
 import { validity } from './validity.ts';
 
@@ -18,4 +20,6 @@ export const CHECKS: readonly Check[] = [
   recipeLimit,
   certificates,
   certificateNames,
+  ruleFields,
+  renamedScopes,
 ];

@@ -1,0 +1,90 @@
+// Finds conditions that are valid, but that no inventory can satisfy in the way that their author meant.
+import type { InventoryFacts, RuleCondition, RuleValue } from '@colonnade/contracts';
+import { factOf } from '@colonnade/merge';
+import type { Value } from '@colonnade/value';
+import { type Estate, everyRow } from '../../estate/estate.ts';
+
+type Kind = 'text' | 'a number' | 'other';
+export type RuleOf = { id: string; conditions: readonly RuleCondition[] };
+
+/**
+ * Warns about fields that no inventory has, and about text that is compared with a number. It stops reading inventories
+ * as soon as they have cleared every condition.
+ * @param sent the facts of inventories that are not stored yet
+ */
+export async function doubtRules(
+  store: Pick<Estate['store'], 'listInventories'>,
+  rules: readonly RuleOf[],
+  sent: readonly Value[] = [],
+): Promise<string[]> {
+  const byField = Map.groupBy(
+    rules.flatMap(({ conditions }) => conditions),
+    ({ field }) => field,
+  );
+  const kinds = new Map<string, Set<Kind>>();
+  const open = new Set(byField.keys()).difference(new Set(['minion_id', 'master']));
+  let hasInventories = false;
+  async function* readFacts() {
+    yield* sent;
+    for await (const { facts } of everyRow((page) => store.listInventories({}, page))) yield facts;
+  }
+  for await (const facts of open.size === 0 ? [] : readFacts()) {
+    hasInventories = true;
+    for (const field of open) {
+      const fact = factOf(field, facts as InventoryFacts);
+      if (fact === undefined || fact === null) continue;
+      const found = new Set([
+        ...(kinds.get(field) ?? []),
+        ...(Array.isArray(fact) ? fact : [fact]).map(kindOf),
+      ]);
+      kinds.set(field, found);
+      if (!isProperty(field) || !byField.get(field)?.some((one) => findMismatch(one, found)))
+        open.delete(field);
+    }
+    if (open.size === 0) break;
+  }
+  const describe = (condition: RuleCondition): string[] => {
+    const { field } = condition;
+    const kind = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
+    if (kind !== undefined) return [describeMismatch(field, kind)];
+    // Rules are often written before the first minion reports.
+    return hasInventories && open.has(field) && !kinds.has(field) ? [describeAbsence(field)] : [];
+  };
+  return rules.flatMap(({ id, conditions }) =>
+    [...new Set(conditions.flatMap(describe))].map((doubt) => `the rule of ${id} ${doubt}`),
+  );
+}
+
+/** All other fields are text. */
+function isProperty(field: string): boolean {
+  return field.startsWith('properties.');
+}
+
+function kindOf(value: Value | RuleValue): Kind {
+  if (typeof value === 'string') return 'text';
+  return typeof value === 'number' || typeof value === 'bigint' ? 'a number' : 'other';
+}
+
+/** Returns the field's only kind, if the condition tests it for equality with the opposite one. */
+function findMismatch(condition: RuleCondition, kinds: ReadonlySet<Kind> | undefined): Kind | undefined {
+  const [kind, other] = kinds ?? [];
+  if (kind === undefined || kind === 'other' || other !== undefined) return undefined;
+  const { op } = condition;
+  const values = op === 'in' ? condition.values : op === 'eq' || op === 'ne' ? [condition.value] : [];
+  // A list such as [12, "12"] covers both.
+  const fitting = new Set(values.filter((one) => kindOf(one) === kind).map(String));
+  return values.some((one) => kindOf(one) !== 'other' && !fitting.has(String(one))) ? kind : undefined;
+}
+
+function describeMismatch(field: string, kind: Kind): string {
+  const [other, advice] =
+    kind === 'text' ? ['a number', 'Put the number in quotes'] : ['text', 'Write a number without quotes'];
+  return `compares ${field}, which is ${kind}, with ${other}, so the two are never equal. ${advice}`;
+}
+
+function describeAbsence(field: string): string {
+  const advice = field.startsWith('properties.grains.')
+    ? "Check the name, and that the masters' inventory_grains list it"
+    : 'Check the name';
+  return `tests ${field}, but no inventory has this field, so the test gives the same result for every minion. ${advice}`;
+}

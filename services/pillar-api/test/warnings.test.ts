@@ -1,0 +1,189 @@
+// Changes that are valid, but probably mistakes, are accepted with a warning wherever they are made or reviewed.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, describe, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { ANY, createToken, NEW, ok, type Row, type User } from './reviewers.ts';
+import { startWorld } from './support.ts';
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const SIGN_IN_FILE = path.join(owned.use(await tempDir('warnings')).path, 'sign-in.json');
+const roles = [{ role: 'secret-reader', collections: ['lab-old'] }];
+const ci = [{ name: 'deploy', issuer: 'https://ci.example', claims: { sub: 'deploy' }, roles }];
+await writeFile(SIGN_IN_FILE, JSON.stringify({ url: 'https://colonnade.example', ci }));
+const world = owned.use(await startWorld({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
+const admin: User = { url: world.api.url, token: world.adminToken };
+const editor = await createToken(admin, 'editor', 'editor');
+
+await ok(admin, 'PUT /review', { enabled: true });
+await ok(admin, 'POST /masters', { id: 'east' });
+for (const id of ['linux', 'db', 'lab', 'ruled']) await ok(admin, 'POST /collections', { id, name: id });
+for (const id of ['db-1', 'db-2']) {
+  await ok(admin, `PUT /masters/east/minions/${id}`, { collections: ['linux', 'db'] }, NEW);
+  const facts = { os: { version: '12' }, properties: { grains: { cpus: 2, rack: '4' } } };
+  await ok(admin, 'POST /inventories', { master: 'east', minion_id: id, ...facts });
+}
+
+const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+const DB_1 = { tgt_type: 'minion', master: 'east', minion_id: 'db-1' };
+const SSHD = { port: 22, root: false };
+
+function detailsOf(warnings: unknown = []): string[] {
+  return (warnings as (string | Row)[]).map((one) => (typeof one === 'string' ? one : String(one.detail)));
+}
+
+async function upload({ url, token }: User, route: string, records?: readonly object[]): Promise<Row[]> {
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' };
+  const body = records?.map((one) => JSON.stringify(one)).join('\n');
+  const response = await fetch(new URL(route, url), { headers, ...(body && { method: 'POST', body }) });
+  const text = await response.text();
+  assert.equal(response.status, 200, text);
+  return text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}
+
+async function importWarnings(...records: object[]): Promise<string[]> {
+  const [report] = await upload(editor, '/import?format=json&dry_run=true', records);
+  assert.equal(report?.acceptable, true, JSON.stringify(report));
+  return detailsOf(report?.warnings);
+}
+
+async function planWarnings(user: User, edit: (records: Row[]) => Row[], more = {}): Promise<string[]> {
+  const [pulled, ...stored] = await upload(user, '/estate-files');
+  const records = edit(stored);
+  const head = { kind: 'head', records: records.length, seen: pulled?.seen, ...more };
+  const [plan] = await upload(user, '/estate-files/plan', [head, ...records]);
+  assert.deepEqual(plan?.problems, []);
+  return detailsOf((plan?.outcome as Row | undefined)?.warnings);
+}
+
+async function proposalWarnings(request: string, body: object, headers = {}): Promise<string[]> {
+  const { id } = await ok(editor, `${request}?propose=true`, body, headers);
+  return detailsOf(((await ok(editor, `GET /proposals/${id}/effects`)).outcome as Row).warnings);
+}
+
+async function write(request: string, body: object, { prefer = 'outcome', user = editor } = {}) {
+  const answer = await ok(user, request, body, { prefer, ...(request.startsWith('PUT') && ANY) });
+  const outcome = answer.outcome as Row;
+  return { pid: answer.pid, affected: outcome.affected, warnings: detailsOf(outcome.warnings) };
+}
+
+const create = (target: object, name: string, value: unknown) =>
+  write('POST /pillars', { ...target, name, value });
+
+describe('a mapping that hides another', () => {
+  const hides = (name: string, verb: string, above = 'in collection db') =>
+    `${name} is not deep-merged, so the mapping ${above} ${verb} ${name}:root from collection linux. To merge them, add "${name}: deep" to colonnade_merge`;
+
+  test('gets the same warning in an import, a plan, a proposal and a write', async () => {
+    assert.deepEqual((await create(inCollection('linux'), 'sshd', SSHD)).warnings, []);
+    const pillar = { ...inCollection('db'), name: 'sshd', value: { port: 2222 } };
+    const scope = { kind: 'collection', id: 'db' };
+    const filed = { kind: 'pillar', scope, name: 'sshd', form: pillar.value, hidden: false };
+    const expected = [hides('sshd', 'hides')];
+    assert.deepEqual(await importWarnings({ kind: 'pillar', ...pillar }), expected);
+    assert.deepEqual(await planWarnings(editor, (records) => [...records, filed]), expected);
+    assert.deepEqual(await proposalWarnings('POST /pillars', pillar), expected);
+    const { pid, warnings } = await write('POST /pillars', pillar);
+    assert.deepEqual(warnings, expected);
+    assert.deepEqual((await write(`PUT /pillars/${pid}`, { value: { port: 23 } })).warnings, []);
+  });
+
+  test('names the keys that !remove drops, even without a count of the minions', async () => {
+    await create(inCollection('linux'), 'agent', SSHD);
+    const pillar = { ...inCollection('db'), name: 'agent', outline: { port: { '!remove': null } } };
+    const { affected, warnings } = await write('POST /pillars', pillar, { prefer: 'outcome; affected=omit' });
+    assert.equal(affected, undefined);
+    assert.deepEqual(warnings, [hides('agent', 'also drops', 'with !remove in collection db')]);
+  });
+
+  test("is found when a shared key is new, and a minion's own mapping is not", async () => {
+    await create(DB_1, 'nginx', { port: 81 });
+    const { pid, warnings } = await create(inCollection('linux'), 'nginx', SSHD);
+    assert.deepEqual(warnings, [hides('nginx', 'hides', 'in minion db-1')]);
+    assert.deepEqual((await write(`PUT /pillars/${pid}`, { value: { ...SSHD, port: 80 } })).warnings, []);
+  });
+
+  test('is not reported if it is merged, intended, complete or empty, nor to a scoped role', async () => {
+    await create({ tgt_type: 'root' }, 'colonnade_merge', { merged: 'deep', intended: 'whole' });
+    const overrides = {
+      merged: { port: 1 },
+      intended: { port: 1 },
+      complete: { root: 1, port: 1 },
+      empty: {},
+    };
+    for (const [name, value] of Object.entries(overrides)) {
+      await create(inCollection('linux'), name, SSHD);
+      assert.deepEqual((await create(inCollection('db'), name, value)).warnings, [], name);
+    }
+    await create(inCollection('linux'), 'private', SSHD);
+    const user = await createToken(admin, 'dba', { role: 'editor', collections: ['db'] });
+    const pillar = { ...inCollection('db'), name: 'private', value: { port: 1 } };
+    assert.deepEqual((await write('POST /pillars', pillar, { user })).warnings, []);
+  });
+});
+
+describe('a doubtful rule', () => {
+  const preview = async (rule: object) =>
+    detailsOf((await ok(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
+
+  test('compares text with a number, or tests a field that no inventory has', async () => {
+    const [cpus, rack] = ['properties.grains.cpus', 'properties.grains.rack'];
+    assert.match(await preview({ field: 'os.version', op: 'ne', value: 12 }), /os.version, which is text/u);
+    assert.match(
+      await preview({ field: rack, op: 'in', values: [4, 5] }),
+      /rack, which is text.*in quotes$/u,
+    );
+    assert.match(await preview({ field: cpus, op: 'eq', value: '2' }), /cpus, which is a number, with text/u);
+    assert.match(await preview({ field: 'hostname', op: 'absent' }), /no inventory has this field/u);
+    const sound = [
+      { field: 'os.version', op: 'ge', value: 12 },
+      { field: 'os.version', op: 'in', values: [12, '12'] },
+      { field: cpus, op: 'eq', value: 8 },
+      { field: 'minion_id', op: 'glob', pattern: 'none' },
+    ];
+    assert.equal(await preview({ all: sound }), '');
+  });
+
+  test('gets the same warning at every entry point, but only while its condition is new', async () => {
+    const rule = { not: { field: 'properties.grains.num_cpus', op: 'eq', value: 2 } };
+    const warning = await preview(rule);
+    assert.match(warning, /^the rule of ruled tests properties.grains.num_cpus, but no .*inventory_grains/u);
+    const collection = { kind: 'collection', id: 'ruled', name: 'ruled', rule };
+    const inventory = { kind: 'inventory', master: 'east', minion_id: 'new' };
+    const facts = { properties: { grains: { num_cpus: 4 } } };
+    assert.deepEqual(await importWarnings(collection), [warning]);
+    assert.deepEqual(await importWarnings(collection, { ...inventory, facts }), []);
+    const edit = (records: Row[]) => records.map((one) => (one.id === 'ruled' ? collection : one));
+    assert.deepEqual(await planWarnings(editor, edit), [warning]);
+    assert.deepEqual(await proposalWarnings('PUT /collections/ruled/rule', rule, ANY), [warning]);
+    assert.deepEqual((await ok(editor, 'PUT /collections/ruled/rule', rule, ANY)).warnings, [warning]);
+    const longer = { all: [rule, { field: 'os.version', op: 'exists' }] };
+    assert.equal((await ok(editor, 'PUT /collections/ruled/rule', longer, ANY)).warnings, undefined);
+  });
+});
+
+test("a collection's rename names the scopes that it changes, but only to those who may list tokens", async () => {
+  const rename = (user: User, from: string, to: string) =>
+    planWarnings(user, (records) => JSON.parse(JSON.stringify(records).replaceAll(`"${from}"`, `"${to}"`)), {
+      moved: [{ from: `collection ${from}`, to: `collection ${to}` }],
+    });
+  const { id } = await createToken(admin, 'lab-reader', { role: 'secret-reader', collections: ['lab'] });
+  const [lost, gained, ...rest] = await rename(admin, 'lab', 'lab-old');
+  assert.match(
+    String(lost),
+    new RegExp(`token ${id} \\(lab-reader\\) names the collection lab, so it loses`, 'u'),
+  );
+  assert.match(String(gained), /CI rule deploy names the collection lab-old, so it gains/u);
+  assert.deepEqual(rest, []);
+  const unnamed = await rename(editor, 'lab', 'lab-old');
+  assert.equal(unnamed.length, 2);
+  assert.doesNotMatch(unnamed.join(), new RegExp(`${id}|lab-reader|deploy`, 'u'));
+  // The hidden mappings and the doubtful rule of the tests above only move.
+  assert.deepEqual(await rename(admin, 'linux', 'unix'), []);
+  assert.deepEqual(await rename(admin, 'ruled', 'chosen'), []);
+});
