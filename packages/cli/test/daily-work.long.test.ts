@@ -102,6 +102,17 @@ describe("an operator's daily work", () => {
     assert.match(await run('diff motd --collection shop'), /moved from env:dev to collection:shop/u);
   });
 
+  test('a dry run of "minion add" says where the real one would stop', async () => {
+    const words = 'minion add east db-1 --collection shop --dry-run'.split(' ');
+    assert.doesNotMatch((await cli.pipe(words, {})).stderr, /warning/u);
+    await run('token create reader --role viewer --save reader');
+    const { code, stderr } = await cli.pipe(words, {
+      env: { COLONNADE_TOKEN_FILE: `${cli.dir}/reader/token` },
+    });
+    assert.equal(code, 0);
+    assert.match(stderr, /warning: the command would stop at db-1: .*minion:write/u);
+  });
+
   test('many minions join and leave a collection, or none if one is unknown', async () => {
     assert.match(await run('minion add east db-1 wbe-2 --collection shop', 3), /did you mean web-2\?/u);
     assert.match(await run('minion add east db-1 --collection shop --dry-run'), /east +db-1 +- +shop\n/u);

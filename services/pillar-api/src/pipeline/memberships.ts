@@ -19,7 +19,9 @@ import { deletesCollection } from './stage.ts';
 type Store = Estate['store'];
 type Facts = Pick<InventoryRecord, 'facts'>;
 
-type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & { minions: MinionChange[] };
+type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & {
+  minions?: Map<string, MinionChange>;
+};
 
 /** Whether a mutation can change which rules match a minion. */
 export function mayChangeMemberships({ kind }: Mutation): boolean {
@@ -35,7 +37,7 @@ export async function completeMemberships(
   mutations: readonly Mutation[],
   { bulk, proposal }: Pick<Change, 'bulk' | 'proposal'>,
 ): Promise<Completed> {
-  const unchanged = { mutations, ruled: writeRuled([]), changesRules: false, minions: [] };
+  const unchanged = { mutations, ruled: writeRuled([]), changesRules: false };
   if (!mutations.some(mayChangeMemberships)) return unchanged;
   // Only a bulk change can delete a collection along with its rule. Otherwise the store refuses while the collection
   // has members.
@@ -62,17 +64,17 @@ export async function completeMemberships(
     const key = keyOf(one.record);
     return { ...one, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
-  const minions = [...written].map(([key, minion]): MinionChange => {
+  const minions = [...written].map(([key, minion]): [string, MinionChange] => {
     const [ruled, inventory] = [byRule.get(key), inventories.get(key)];
     const { byRule: _, ...rest } = minion ?? {};
     const joined = minion && ruled && { ...rest, ...joinMemberships(namedCollections(minion), ruled) };
     const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
-    return { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts };
+    return [key, { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts }];
   });
   const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
   // A proposal's stored events list the memberships as they were when it was created.
   if (proposal !== undefined) ruled.events = writeRuled(changes).events;
-  return { mutations: mutations.map(complete), ruled, changesRules, minions };
+  return { mutations: mutations.map(complete), ruled, changesRules, minions: new Map(minions) };
 }
 
 /** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */

@@ -276,6 +276,13 @@ test('the deletion hooks run once, even if they write a pillar and the change st
   assert.equal(await estate.store.getMinion('m', 'a'), undefined);
 });
 
+test('deleting a minion that another write has just deleted finds nothing', async () => {
+  await using estate = await openEstate();
+  const deletion = through('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined });
+  await estate.submit(deletion);
+  await assert.rejects(estate.submit(deletion), { code: 'not_found' });
+});
+
 test('a minion that already has too many recipes can be renamed', async () => {
   const marker = (i: number) => ({
     '!generate': { type: 'password', per: 'minion', state: { id: String(i).padStart(12, '0') } },

@@ -9,10 +9,10 @@ import { keyOf } from '../minions/reach.ts';
 
 type Store = Estate['store'];
 
-/** What has been read already. `pillars` is keyed by pid, and replaces the store altogether. */
+/** What has been read already. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
 type Read = Pick<Change, 'known'> & {
   pillars?: ReadonlyMap<string, PillarRecord | undefined>;
-  minions?: readonly MinionChange[];
+  minions?: ReadonlyMap<string, MinionChange> | undefined;
 };
 
 const GETTERS = {
@@ -29,7 +29,7 @@ const GETTERS = {
 export async function compareRecords(
   store: Store,
   mutations: readonly Mutation[],
-  { known = [], minions: compared = [], ...read }: Read = {},
+  { known = [], minions = new Map(), ...read }: Read = {},
 ): Promise<RecordChange[]> {
   const pillars =
     read.pillars ??
@@ -38,7 +38,6 @@ export async function compareRecords(
       mutations,
       known.filter((one) => 'pid' in one),
     ));
-  const minions = new Map(compared.map((one) => [keyOf((one.after ?? one.before) as MinionRecord), one]));
   const inventories = new Map(known.filter((one) => 'facts' in one).map((one) => [keyOf(one), one]));
   const unread = (kind: string, has: ReadonlyMap<string, unknown>) =>
     mutations
