@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore, Mutation, Records } from '@colonnade/estate-store';
+import { type EstateStore, type Mutation, type Records, wholeRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
@@ -170,3 +170,6 @@ export function testFields(create: h.CreateHarness): void {
     });
   });
 }
+
+// @ts-expect-error: this mentions every field but the optional `serve`.
+wholeRecord('master.put', { id: 'east', envs: [], tokenIds: [], onUnknownMinion: 'refuse' });
