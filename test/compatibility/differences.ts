@@ -74,6 +74,16 @@ export const DIFFERENCES: readonly Difference[] = [
     ],
   },
   {
+    reason: "The worst news comes first, so an emergency's skipped checks are listed above its changes.",
+    tests: [
+      {
+        file: 'test/review/protections.long.test.ts',
+        name: 'an emergency shows its values and skipped checks',
+        error: /Skipped checks.*must be <= 64.*Changes/su,
+      },
+    ],
+  },
+  {
     reason: 'Effects have more rows, for the collections that minions join and leave.',
     tests: [
       {

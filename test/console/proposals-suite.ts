@@ -75,7 +75,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await signIn(user, `pillars/${pids.get(name)}`);
       await tab.button('Change').click();
       await field().fill(value);
-      await tab.button(/^Save/u).click();
+      await tab.button(/^(?:Save|Propose.*…$)/u).click();
     }
     /** Adds a key that refers to `ntp`, which changes the plan of every proposal for `ntp`. */
     const referToNtp = (name: string) =>
@@ -216,10 +216,15 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         ...['Both', 'Both', MARKUP],
       ]);
       assert.deepEqual(await findFlaws(tab.page), []);
+      await tab.page.getByLabel('Filter proposals').fill('dns');
+      await tab.row('Clocks drift').waitFor({ state: 'detached' });
+      await tab.row(/Both.*dns in collection prod/u).waitFor();
+      await tab.page.getByLabel('Filter proposals').fill('');
       await tab.row('Clocks drift').click();
       await tab.sees('An approver must acknowledge it');
       assert.deepEqual(await decisions(), []);
-      await signIn('lead', tab.page.url().split('#/')[1] ?? '');
+      await signIn('lead', 'health');
+      await tab.page.locator('.needs li', { hasText: 'Clocks drift' }).getByRole('link').click();
       await tab.page.locator('.diff ins', { hasText: 'urgent' }).waitFor();
       await tab.button('Acknowledge').click();
       await reason().press('Enter');
@@ -339,7 +344,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`${WEB}?key=limits`);
       await tab.button('Set here for web-01').click();
       await field().fill('soft: 5');
-      await tab.button(/^Save for/u).click();
+      await tab.button('Propose for 1 minion…').click();
       await held();
       await reason().fill('Merge');
       await tab.button('Propose').click();
@@ -376,6 +381,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       const url = `/masters/${MASTER}/minions/joiner?propose=true`;
       const { id } = await ask('PUT', url, { collections: ['prod'] }, why);
       await signIn('lead', `proposals/${id}`);
+      await tab.sees(`${MASTER}/joiner joins prod.`);
       await tab.sees('Pillars of 1 newly protected minion');
       const row = tab.page.getByLabel('Newly protected minions').locator('li', { hasText: 'sudoers' });
       assert.deepEqual(await row.locator('ins, a').allTextContents(), ['"intern"', `${MASTER}/joiner`]);

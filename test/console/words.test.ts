@@ -5,8 +5,10 @@ import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
 import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
+import { listRoles } from '../../packages/console/app/lib/roles.ts';
 import { maskSealed, verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
+import { describeInWords } from '../../packages/console/app/screens/proposals/words.ts';
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
 
@@ -176,4 +178,17 @@ test('a move or a rename names both ends, whether the entry comes from the audit
 
 test('the feed shows a secret field as dots', () => {
   assert.equal(maskSealed('{"key": !sealed d0dbfd556466}'), '{"key": ••••••••}');
+});
+
+test("a change to a minion's memberships is a sentence", () => {
+  const say = (op: 'create' | 'update' | 'delete', before?: string[], after?: string[]) =>
+    describeInWords({ op, kind: 'minion', scope: 'minion m/shop-2', path: 'collections', before, after });
+  assert.equal(say('update', ['web', 'cache'], ['web']), 'm/shop-2 leaves cache.');
+  assert.equal(say('create', undefined, ['web']), 'm/shop-2 is added, and joins web.');
+  assert.equal(say('delete', ['web']), 'm/shop-2 is deleted, and leaves web.');
+  assert.match(say('update', ['a', 'b'], ['b', 'a']) ?? '', /in this order: b, a\.$/u);
+});
+
+test("a token for a master's inventories says so in place of its roles", () => {
+  assert.equal(listRoles({ roles: [], scoped_roles: [], inventories_of: 'east' }), 'inventories of east');
 });

@@ -38,9 +38,13 @@ export function testGitSecrets(repository: Repository): void {
     assert.ok(said.startsWith(`${code} `) && !said.includes(KEY), said);
     return said;
   }
-  async function propose(line: string, stdin: string) {
-    const said = await run(`${line} --propose --reason 'For a pull request'`, 9, { ...asEditor(), stdin });
-    return { id: proposalIn(said), line: /^\s*(\S+: !sealed \w+)$/mu.exec(said)?.[1] ?? assert.fail(said) };
+  async function propose(line: string, stdin: string, way = '--propose') {
+    const said = await run(`${line} ${way} --reason 'For a pull request'`, 9, { ...asEditor(), stdin });
+    return {
+      said,
+      id: proposalIn(said),
+      line: /^\s*(\S+: !sealed \w+)$/mu.exec(said)?.[1] ?? assert.fail(said),
+    };
   }
 
   test('CI stores a proposed secret without seeing it, and a revert restores a deleted collection', async () => {
@@ -56,7 +60,12 @@ export function testGitSecrets(repository: Repository): void {
     await run('apply estate');
 
     const field = await propose('pillar set shop --collection pay --field token --secret', KEY);
-    const whole = await propose('pillar create vendor --collection pay --secret', `${KEY}-2`);
+    const whole = await propose('pillar create vendor --collection pay --secret', `${KEY}-2`, '--for-git');
+    assert.doesNotMatch(whole.said, /colonnade proposal/u);
+    assert.equal(JSON.parse(await run(`proposal get ${whole.id} --json`)).waiting, false);
+    assert.match(await run(`proposal apply ${whole.id}`, 5), /only holds a secret for git/u);
+    const plain = 'pillar create plain --collection pay --value 1 --for-git --reason No';
+    assert.match(await run(plain, 7), /not a new secret/u);
     edit(PAY, /$/u, `    ${field.line}\n  ${whole.line}\n`);
     commit('Add the keys');
     assert.match(

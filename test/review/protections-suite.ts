@@ -552,7 +552,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await ask('lead', `POST /proposals/${id}/acknowledge`)).status, 200);
     assert.match(
       await run('lead', `proposal get ${id}`),
-      /threads +1 -> 128.*Skipped checks.*must be <= 64/su,
+      /Skipped checks.*must be <= 64.*threads +1 -> 128/su,
     );
     const { changes } = (await ask('lead', `GET /proposals/${created.id}`)).written as { changes: Row[] };
     assert.deepEqual(

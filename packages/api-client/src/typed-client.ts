@@ -43,8 +43,14 @@ export class ProposalCreated extends Error {
   }
 }
 
-/** How a client handles writes that a protection would block. */
-export type ReviewMode = 'propose' | 'emergency';
+/** How a client handles writes that a protection would block. `git` proposes a secret for a repository's files. */
+export type ReviewMode = keyof typeof REVIEW_QUERIES;
+
+const REVIEW_QUERIES = {
+  propose: { propose: 'true' },
+  git: { propose: 'git' },
+  emergency: { emergency: 'true' },
+};
 
 /** @param baseUrl the URL of pillar-api; its path, if any, is prepended to every route */
 export function createApi(
@@ -54,7 +60,7 @@ export function createApi(
 ): Api {
   const client = createApiClient(baseUrl, token, options);
   const requestOf = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
-    const way = options.review !== undefined && REVIEWABLE.has(name) ? { [options.review]: 'true' } : {};
+    const way = options.review !== undefined && REVIEWABLE.has(name) ? REVIEW_QUERIES[options.review] : {};
     return toHttpRequest(name, {
       ...request,
       query: { ...(request.query as object), ...way } as Query<Name>,

@@ -11,13 +11,20 @@ export const REVIEW_OPTIONS = {
   emergency: { help: 'write without approvals or checks; this raises an alert' },
 } as const;
 
+/** The commands that can give a pillar a new secret. */
+const WRITE_SECRETS: readonly string[] = ['pillar create', 'pillar replace', 'pillar set'];
+const FOR_GIT = {
+  'for-git': { help: 'propose a new secret for a pull request, without asking for approval' },
+};
+
 /**
  * Adds `--propose` and `--emergency` to a command that a protection may hold. The session sends the choice with each
  * request.
  */
 export function withReview(command: Command): Command {
   if (!callsOf(command).some((name) => REVIEWABLE.has(name))) return command;
-  return { ...command, options: { ...command.options, ...REVIEW_OPTIONS } };
+  const forGit = WRITE_SECRETS.includes(command.path.join(' ')) && FOR_GIT;
+  return { ...command, options: { ...command.options, ...forGit, ...REVIEW_OPTIONS } };
 }
 
 /**
@@ -25,12 +32,13 @@ export function withReview(command: Command): Command {
  * @throws ColonnadeError `misconfigured`
  */
 export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode | undefined {
-  const [way, other] = (['propose', 'emergency'] as const).filter((name) => options[name] === true);
-  if (other !== undefined) throw usageError('use either --propose or --emergency, not both');
+  const way = (['for-git', 'propose', 'emergency'] as const).find((name) => options[name] === true);
+  if (way !== 'emergency' && options.emergency === true)
+    throw usageError(`use either --${way} or --emergency, not both`);
   // `apply` takes its reason from the commit.
   const hasReason = String(options.reason ?? '').trim() !== '' || path.join(' ') === 'apply';
   if (way !== undefined && !hasReason) throw usageError(`--${way} needs --reason`);
-  return way;
+  return way === 'for-git' ? 'git' : way;
 }
 
 /**
@@ -42,9 +50,20 @@ export async function tellProposed(
   { proposal }: ProposalCreated,
   lacking?: string,
 ): Promise<number> {
-  const { id, protections } = proposal;
+  const { id, protections, sealed, for_git: isForGit } = proposal;
+  const state = isForGit ? 'holds the secret until the files are applied' : 'is pending';
   if (json) await out.json(proposal);
-  else await out.line(escapeLine(`Nothing was written. Proposal ${id} is pending.`));
+  else await out.line(escapeLine(`Nothing was written. Proposal ${id} ${state}.`));
+  if (!isForGit) tellNextStep(out, { id, protections }, lacking);
+  if (sealed !== undefined) tellSealed(out, sealed, isForGit ? 'Set' : 'Or set');
+  return EXIT.proposed;
+}
+
+function tellNextStep(
+  out: Session['out'],
+  { id, protections }: Pick<ProposalView, 'id' | 'protections'>,
+  lacking: string | undefined,
+): void {
   const approve = `An approver of ${protections.join(' and of ')} runs: colonnade proposal approve ${id}`;
   const apply = `colonnade proposal apply ${id}`;
   if (lacking === undefined)
@@ -55,18 +74,20 @@ export async function tellProposed(
     if (protections.length > 0) out.note(approve);
     out.note(`${protections.length > 0 ? 'Then someone' : 'Someone'} with ${lacking} runs: ${apply}`);
   }
-  if (proposal.sealed !== undefined) tellSealed(out, proposal.sealed);
-  return EXIT.proposed;
 }
 
 /** Prints the lines with which a repository's files can take the proposed secrets. */
-function tellSealed(out: Session['out'], { name, fields }: NonNullable<ProposalView['sealed']>): void {
+function tellSealed(
+  out: Session['out'],
+  { name, fields }: NonNullable<ProposalView['sealed']>,
+  verb: string,
+): void {
   for (const { id, path } of fields) {
     const keys = parsePath(path);
     const key = keys.at(-1);
     const label = key === undefined ? name : String(readKey(key));
     const shown = /^[\w.-]+$/u.test(label) ? label : JSON.stringify(label);
-    out.note(`Or set ${showPath(keys, name)} through git, with this line in its file:`);
+    out.note(`${verb} ${showPath(keys, name)} through git, with this line in its file:`);
     out.note(`  ${/^\d+$/u.test(shown) ? '' : `${shown}: `}!sealed ${id}`);
   }
 }

@@ -1,9 +1,10 @@
 import type { Answer } from '@colonnade/api-client';
+import { reviewOf } from '@colonnade/api-client/review';
 import { decodeTree, quantity, tolerant, zEffects, zPlanOutcome } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
 import { outlineOfEffect } from '@colonnade/value/changes';
 import { outlineText, plainOf } from '@colonnade/value/outline';
-import { sectionsText, viewEffects } from '../files/plan-view.ts';
+import { sectionsText, viewReview } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { showTable } from '../terminal/answers.ts';
 
@@ -22,7 +23,8 @@ export async function showEffects(
   const effects = decodeTree(tolerant(zEffects), answer);
   const outcome = described && decodeTree(tolerant(zPlanOutcome), described);
   if (out.isTerminal && !session.csv)
-    for (const line of sectionsText(viewEffects(effects, outcome))) await out.line(line);
+    for (const line of sectionsText(viewReview(reviewOf({ effects, outcome }), { values: true })))
+      await out.line(line);
   else await showAsTable(session, answer);
   if (effects.affected === 0) out.note('the change affects no existing minion');
   if (effects.broken.length > 0)

@@ -1,4 +1,5 @@
 import type { Answer } from '@colonnade/api-client';
+import { reviewOf, reviewOfWritten } from '@colonnade/api-client/review';
 import {
   decodeTree,
   PROPOSAL_STATES,
@@ -13,14 +14,7 @@ import { apiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { checkDigest } from '../files/digest.ts';
-import {
-  planText,
-  viewBroken,
-  viewChanges,
-  viewSecrets,
-  viewWholePillars,
-  warningOf,
-} from '../files/plan-view.ts';
+import { planText, viewReview, warningOf } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, showLines, textOf } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -178,27 +172,11 @@ async function showProposal(
   else if (session.isForPerson) await showLines(session, proposal, headLines);
   else await show(session, proposal, headFields);
   const plan = decodeTree(tolerant(zProposalPlan), answer);
-  const sections = [
-    {
-      title: proposal.outdated ? 'Outdated' : 'Refused',
-      lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`),
-      more: 0,
-    },
-    ...viewBroken(plan),
-    ...viewSecrets(plan),
-    ...viewChanges(plan, { values: true }),
-    ...viewNewlyProtected(plan),
-    {
-      title: 'More paths that change for protected minions',
-      lines: (plan.more_paths ?? []).map(escapeLine),
-      more: 0,
-    },
-    { title: 'To see the proposed secrets', lines: revealCommands(proposal.id, plan), more: 0 },
-    { title: 'Notes', lines: plan.notes.map((note) => `* ${escapeLine(note)}`), more: 0 },
-  ].filter(({ lines }) => lines.length > 0);
+  const review = reviewOf(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
+  const sections = viewReview(review, { values: true, proposal: proposal.id });
   const digest = plan.problems.length === 0 ? plan.digest : undefined;
   await session.out.line(
-    planText({ sections, warning: warningOf(plan), summary: summaryOf(proposal, plan), digest }),
+    planText({ sections, warning: warningOf(review), summary: summaryOf(proposal, plan), digest }),
   );
 }
 
@@ -207,20 +185,11 @@ async function showEnded(session: Session, proposal: Proposal): Promise<void> {
   if (proposal.written === undefined) return await show(session, proposal, fields);
   await show(session, proposal, (one) => fields({ ...one, changes: [], changes_more: 0n }));
   const { written } = decodeTree(tolerant(zProposalView), proposal);
-  const skipped = (written?.skipped ?? []).map((problem) => `! ${escapeLine(problem)}`);
-  const sections = [
-    ...viewSecrets({
-      outcome: { coverage: [], secrets: written?.secrets, secrets_more: written?.secrets_more },
-    }),
-    ...viewChanges(written ?? {}, { values: true }),
-    { title: 'Skipped checks', lines: skipped, more: 0 },
-  ];
+  const sections = viewReview(written ? reviewOfWritten(written) : [], { values: true });
   const summary = proposal.waiting
     ? `An approver acknowledges it with: colonnade proposal acknowledge ${proposal.id}`
     : 'These changes were written.';
-  await session.out.line(
-    planText({ sections: sections.filter(({ lines }) => lines.length > 0), summary, digest: undefined }),
-  );
+  await session.out.line(planText({ sections, summary, digest: undefined }));
 }
 
 /** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
@@ -236,20 +205,6 @@ function endedFields(proposal: Proposal, isForPerson: boolean): Field[] {
     if (name !== 'ended' || ended === undefined) return [name, text];
     return ended.how === 'used' ? ['used', `in an apply ${text}`] : [ended.how ?? state, text];
   });
-}
-
-function viewNewlyProtected({ newly_protected: effects }: ProposalPlan) {
-  if (effects === undefined) return [];
-  const title = `Pillars of ${quantity(effects.affected, 'newly protected minion')}${effects.more ? ', not all shown' : ''}`;
-  return [{ title, lines: viewWholePillars(effects), more: 0 }];
-}
-
-function revealCommands(id: string, { secrets = [] }: ProposalPlan): string[] {
-  return secrets.map(({ pid, name, scope }) =>
-    escapeLine(
-      `${name} in ${scope}: colonnade pillar reveal ${secrets.length === 1 ? '' : `${pid} `}--proposal ${id}`,
-    ),
-  );
 }
 
 function summaryOf(proposal: Proposal, plan: ProposalPlan): string {
@@ -293,6 +248,7 @@ function stateText({ state, waiting, outdated }: Proposal): string {
 function stateInWords(proposal: Proposal): string {
   const { state, waiting, ended } = proposal;
   if (state === 'overridden') return waiting ? 'emergency, not acknowledged' : 'emergency, acknowledged';
+  if (state === 'open' && proposal.for_git) return 'for git';
   return ended?.how === 'used' ? 'secret used' : (ended?.how ?? stateText(proposal));
 }
 

@@ -11,7 +11,8 @@ import { branchOf, readCollections } from './rights.ts';
 
 export type Protection = Item<'GET /protections'>;
 export type Schema = Item<'GET /schemas'>;
-type Safeguards = {
+export type Safeguards = {
+  pillarenv: string;
   /** The protections that cover all minions of the scope. */
   covering: Protection[];
   /** The protections that may cover some of them, since a minion can be in several collections. */
@@ -39,6 +40,7 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
     env.kind === 'plain' ||
     (env.kind === 'collection' && id !== null && branchOf(id).includes(env.collectionId));
   return {
+    pillarenv,
     covering: protections.filter(({ collection }) => isAbove(collection)),
     others: env.kind === 'minion' ? [] : protections.filter(({ collection }) => !isAbove(collection)),
     repository,
@@ -53,8 +55,11 @@ export function touches({ changes }: ProposalView, pillarenv: string, name?: str
   const start = writeReference(name ?? '');
   const isPillar = (path: string) =>
     path === start || path.startsWith(`${start}:`) || path.startsWith(`${start} (`);
+  const source = ` (moved from ${scope} ${name === undefined ? '' : `${start})`}`;
   return changes.some(
-    (row) => row.scope === scope && (name === undefined || (row.kind === 'pillar' && isPillar(row.path))),
+    (row) =>
+      row.path.includes(source) ||
+      (row.scope === scope && (name === undefined || (row.kind === 'pillar' && isPillar(row.path)))),
   );
 }
 

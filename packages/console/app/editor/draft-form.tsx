@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import type { Holder } from '../lib/values.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
-import { Safeguards } from '../parts/safeguards.tsx';
+import { SafeguardList, useSafeguards } from '../parts/safeguards.tsx';
 import { Check, useAcknowledgedWarning } from './choices.tsx';
 import { type Draft, dropDraft, findDraft, mayHoldSecret, putDraft } from './drafts.ts';
 import type { Entry } from './entry.ts';
@@ -66,6 +66,8 @@ type FormProps = {
 export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
   const end = () => endDraft(draft.task);
+  const safeguards = useSafeguards(draft.pillarenv);
+  const isHeld = Boolean(safeguards.data?.covering.length);
   const buttons = (
     <>
       {otherButton}
@@ -75,7 +77,8 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
   return (
     <Confirm
       title={title}
-      action={action}
+      action={isHeld ? `${action.replace(/^Save/u, 'Propose')}…` : action}
+      needsReason={isHeld}
       onConfirm={onSave}
       onCancel={closeEditor}
       onProposed={end}
@@ -88,7 +91,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
         {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
         <section class="outcome" aria-label="Outcome" tabIndex={0}>
           {outcome}
-          <Safeguards key={draft.pillarenv} pillarenv={draft.pillarenv} name={draft.name} />
+          <SafeguardList loaded={safeguards} pillarenv={draft.pillarenv} name={draft.name} />
           <small class="faint">
             Ctrl-Enter saves. Escape keeps the draft
             {mayHoldSecret(draft)

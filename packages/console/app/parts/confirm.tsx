@@ -17,6 +17,8 @@ type ConfirmProps = {
   onConfirm: ((reason: string) => Promise<unknown>) | undefined;
   /** False for a form that changes nothing or has its own reason field. */
   asksReason?: boolean;
+  /** True if the next step requires the reason. */
+  needsReason?: boolean;
   /** Also called to close the form after its write becomes a proposal. */
   onCancel: () => void;
   onProposed?: () => void;
@@ -32,6 +34,7 @@ export function Confirm({
   action,
   onConfirm,
   asksReason = true,
+  needsReason = false,
   onCancel,
   onProposed,
   hasDraft = false,
@@ -40,7 +43,7 @@ export function Confirm({
 }: ConfirmProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
-  const { reason, field } = useReason('Reason (optional)');
+  const { reason, field } = useReason(needsReason ? 'Reason' : 'Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
     // A child may already have taken the focus.

@@ -2,11 +2,19 @@ import type { ProposalView } from '@colonnade/contracts';
 import { plural } from '@colonnade/contracts/words';
 import { escapeInvisible, showName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
-import { useLoad } from '../api/load.ts';
-import { type Protection, readSafeguards, type Schema, touches } from '../api/safeguards.ts';
+import { type Loaded, useLoad } from '../api/load.ts';
+import {
+  type Safeguards as Found,
+  type Protection,
+  readSafeguards,
+  type Schema,
+  touches,
+} from '../api/safeguards.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { showFully } from '../lib/values.ts';
+
+type Place = { pillarenv: string; name?: string };
 
 const PROPOSALS_SHOWN = 3;
 const NAMES_SHOWN = 8;
@@ -15,8 +23,21 @@ const NAMES_SHOWN = 8;
  * Shows the protections, repository, schemas and open proposals of a pillar or, without `name`, of a whole scope. It
  * renders nothing if there are none.
  */
-export function Safeguards({ pillarenv, name }: { pillarenv: string; name?: string }) {
-  const { data, error } = useLoad((signal) => readSafeguards(pillarenv, signal), [pillarenv]);
+export function Safeguards(place: Place) {
+  return <SafeguardList {...place} loaded={useSafeguards(place.pillarenv)} />;
+}
+
+/** Has no data while another scope's safeguards are being replaced. */
+export function useSafeguards(pillarenv: string): Loaded<Found> {
+  const loaded = useLoad((signal) => readSafeguards(pillarenv, signal), [pillarenv]);
+  return loaded.data?.pillarenv === pillarenv ? loaded : { ...loaded, data: undefined };
+}
+
+export function SafeguardList({
+  pillarenv,
+  name,
+  loaded: { data, error },
+}: Place & { loaded: Loaded<Found> }) {
   if (error !== undefined)
     return <p class="faint">Could not check for protections, schemas and proposals: {error.message}.</p>;
   if (data === undefined) return null;

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import { type Loaded, useAction, useLoad } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
+import { linkTo } from '../../lib/address.ts';
 import { formatAgo, formatClock, formatNumber } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
@@ -92,7 +93,7 @@ function Report({ report }: { report: HealthReport }) {
   );
 }
 
-function ProblemItem({ kind, urgency, title, detail, run, unknown }: HealthProblem) {
+function ProblemItem({ kind, urgency, title, detail, run, unknown, proposal }: HealthProblem) {
   const [isAsking, setAsking] = useState(false);
   const action = useAction();
   const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');
@@ -105,7 +106,13 @@ function ProblemItem({ kind, urgency, title, detail, run, unknown }: HealthProbl
       <Icon name={urgency === 'now' ? 'failed' : 'soon'} />
       <div>
         <h2>{title}</h2>
-        <p>{detail}</p>
+        <p>
+          {proposal === undefined ? (
+            detail
+          ) : (
+            <a href={linkTo(['proposals', proposal])}>Review and acknowledge it</a>
+          )}
+        </p>
         {unknown && <p>Until then, these checks are unknown: {unknown.join(', ')}.</p>}
       </div>
       {isOfGeneration && mayEverywhere('pillar:write') && (

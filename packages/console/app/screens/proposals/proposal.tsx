@@ -1,4 +1,5 @@
-import type { PlanOutcome, ProposalPlan, ProposalView } from '@colonnade/contracts';
+import { reviewOf, reviewOfWritten } from '@colonnade/api-client/review';
+import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { plural } from '@colonnade/contracts/words';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -10,7 +11,7 @@ import { formatCount, formatExact } from '../../lib/format.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Decisions } from './decisions.tsx';
-import { Changes, EffectList, hidesEffects, Lines, NewlyProtected, ProposedSecrets } from './plan.tsx';
+import { hasNoEffects, hidesEffects, Review } from './plan.tsx';
 import { describeState } from './words.ts';
 
 const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
@@ -73,7 +74,10 @@ function Facts({ proposal }: { proposal: ProposalView }) {
 }
 
 function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<ProposalPlan> }) {
-  const { id } = proposal;
+  const { id, changes, changes_more } = proposal;
+  // A stale plan lists no changes, so fall back to the proposal's own list.
+  const sectionsOf = (plan: ProposalPlan) =>
+    reviewOf(plan.changes.length > 0 ? plan : { ...plan, changes, changes_more }, 'It cannot be applied');
   useRoleTree();
   return (
     <div class="review" aria-busy={loaded.isStale}>
@@ -82,24 +86,10 @@ function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<Pro
           <>
             <div class="sheets">
               <Warnings proposal={proposal} plan={plan} />
-              <SecretFates outcome={plan.outcome} />
-              {plan.changes.length > 0 ? (
-                <Changes rows={plan.changes} more={0} hasValues />
-              ) : (
-                <Changes rows={proposal.changes} more={proposal.changes_more} />
+              <Review sections={sectionsOf(plan)} proposal={id} />
+              {hasNoEffects(plan) && !hidesEffects(plan) && (
+                <p class="faint">No minion's pillar would change.</p>
               )}
-              {plan.notes.map((note) => (
-                <p>{escapeInvisible(note)}</p>
-              ))}
-              <ProposedSecrets id={id} plan={plan} />
-              {plan.outcome?.warnings?.map(({ detail }) => (
-                <p class="alarm">Warning: {escapeInvisible(detail)}.</p>
-              ))}
-              {plan.effects && !hidesEffects(plan) && (
-                <EffectList effects={plan.effects} outcome={plan.outcome} />
-              )}
-              {plan.newly_protected && <NewlyProtected effects={plan.newly_protected} />}
-              <Lines title="More paths that change for protected minions" lines={plan.more_paths} />
               {!plan.effects && plan.problems.length === 0 && (
                 <p class="faint">You need a role for the whole estate to see the effects on minions.</p>
               )}
@@ -112,25 +102,9 @@ function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<Pro
   );
 }
 
-/** Says what a repository's files do with secrets, as their plan did. */
-function SecretFates({ outcome }: { outcome: Pick<PlanOutcome, 'secrets' | 'secrets_more'> | undefined }) {
-  const { secrets = [], secrets_more: more } = outcome ?? {};
-  const others = secrets.filter(({ op }) => op !== 'remove').map(({ detail }) => detail);
-  return (
-    <>
-      {secrets
-        .filter(({ op }) => op === 'remove')
-        .map(({ detail }) => (
-          <p class="alarm">Warning: this removes the secret {escapeInvisible(detail)}.</p>
-        ))}
-      <Lines title="Secrets" lines={more ? [...others, `and ${more} more`] : others} />
-    </>
-  );
-}
-
 function Past({ proposal }: { proposal: ProposalView }) {
-  const { state, ended, written, approvals } = proposal;
-  const { changes, changes_more } = written ?? proposal;
+  const { id, state, ended, written, approvals, changes, changes_more } = proposal;
+  const sections = written ? reviewOfWritten(written) : reviewOf({ changes, changes_more });
   return (
     <div class="review">
       <div class="sheets">
@@ -147,9 +121,7 @@ function Past({ proposal }: { proposal: ProposalView }) {
             This was saved as an emergency change, without approvals. An approver must acknowledge it.
           </p>
         )}
-        <SecretFates outcome={written} />
-        <Changes rows={changes} more={changes_more} hasValues={written !== undefined} />
-        <Lines title="Skipped checks" lines={written?.skipped} />
+        <Review sections={sections} proposal={id} />
       </div>
       {approvals.length > 0 && <Approvals proposal={proposal} />}
     </div>
@@ -165,14 +137,9 @@ function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPl
   useLayoutEffect(() => {
     if (isOther) box.current?.focus();
   }, [plan.digest]);
-  if (!isOther && outdated.length === 0 && plan.problems.length === 0) return null;
+  if (!isOther && outdated.length === 0) return null;
   return (
     <div ref={box} class="alarm" role="alert" tabIndex={-1}>
-      {plan.problems.map((problem) => (
-        <p>
-          <b>It cannot be applied:</b> {escapeInvisible(problem)}.
-        </p>
-      ))}
       {isOther && (
         <p>
           <b>The plan has changed</b> since you opened it. This is the current plan.
@@ -189,6 +156,7 @@ function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPl
 }
 
 function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: ProposalPlan }) {
+  if (proposal.for_git) return null;
   if (plan?.needs.length === 0 && plan.problems.length > 0 && proposal.approvals.length === 0) return null;
   return (
     <section class="sheet" aria-label="Approvals">

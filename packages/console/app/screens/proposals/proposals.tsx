@@ -4,22 +4,25 @@ import { useMemo } from 'preact/hooks';
 import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { readWaiting } from '../../api/proposals.ts';
-import { go, linkTo } from '../../lib/address.ts';
+import { address, go, linkTo } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
-import { Time } from '../../parts/controls.tsx';
+import { Filter, Time } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
-import { describeState } from './words.ts';
+import { describeState, summarizeChanges } from './words.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {
   const waiting = useLoad(readWaiting, []);
   const all = usePages((cursor, signal) => call('GET /proposals', { query: { cursor }, signal }), []);
+  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
   const rows = useMemo(() => {
     if (waiting.data === undefined || all.data === undefined) return undefined;
     const ids = new Set(waiting.data.map(({ id }) => id));
-    return [...waiting.data, ...all.data.filter(({ id }) => !ids.has(id))];
-  }, [waiting.data, all.data]);
+    return [...waiting.data, ...all.data.filter(({ id }) => !ids.has(id))].filter((one) =>
+      searchText(one).includes(wanted),
+    );
+  }, [waiting.data, all.data, wanted]);
   const loaded = { ...(waiting.error ? waiting : all), data: rows };
   const retry = () => {
     waiting.retry();
@@ -35,6 +38,9 @@ export function Proposals() {
             {!seesEstate() && <span>Your roles let you see only your own proposals.</span>}
           </p>
         )}
+        <div class="tools spaced">
+          <Filter label="Filter proposals" />
+        </div>
       </div>
       <div class="table wide">
         {hasStatus(loaded.error, 404) ? (
@@ -43,7 +49,7 @@ export function Proposals() {
           </EmptyState>
         ) : (
           <Await loaded={{ ...loaded, retry }} what="the proposals">
-            {(proposals) => <Rows proposals={proposals} more={all.more} />}
+            {(proposals) => <Rows proposals={proposals} more={all.more} isFiltered={wanted !== ''} />}
           </Await>
         )}
       </div>
@@ -51,8 +57,17 @@ export function Proposals() {
   );
 }
 
-function Rows({ proposals, more }: { proposals: ProposalView[]; more?: () => void }) {
+function searchText(proposal: ProposalView): string {
+  const { id, reason, author, changes } = proposal;
+  const changed = changes.flatMap(({ scope, path }) => [scope, path]);
+  return [id, reason, author, describeState(proposal), ...changed].join('\n').toLowerCase();
+}
+
+type RowsProps = { proposals: ProposalView[]; more?: () => void; isFiltered: boolean };
+
+function Rows({ proposals, more, isFiltered }: RowsProps) {
   if (proposals.length === 0 && more === undefined) {
+    if (isFiltered) return <p class="none">No proposals match this filter.</p>;
     return (
       <EmptyState title="No proposals yet">
         <p>When a protection holds a change, its author proposes it, and a second person approves it here.</p>
@@ -74,6 +89,7 @@ function Rows({ proposals, more }: { proposals: ProposalView[]; more?: () => voi
           <span class={one.waiting ? (one.state === 'open' ? 'is' : 'urgent') : undefined}>
             {describeState(one)}
           </span>
+          <span>{escapeInvisible(summarizeChanges(one))}</span>
           <span>
             {escapeInvisible(one.author)}, <Time at={one.created_at} />
           </span>

@@ -1,0 +1,231 @@
+// Generates changes, and compares their three reviews with what pillar-merger gives the minions before and after.
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { parseDocument } from 'yaml';
+import { runInProcess } from '../../packages/cli/test/in-process.ts';
+import { launchBrowser, openTab, type Tab, withoutBrowser } from '../console/browser.ts';
+import { addUser } from '../console/estate.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
+import { fc } from '../support/property.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+
+type Step =
+  | { host: string; collections: string[] }
+  | { scope: string; name: string; shape: keyof typeof SHAPES };
+/** A minion's merged pillars as text, by name. */
+type Pillars = Map<string, string>;
+/** The rows of each section, by its title. */
+type Review = Map<string, string[]>;
+
+/** Each written value has a word of its own, such as `w12w`, by which it can be recognized. */
+const SHAPES = {
+  text: (word: string) => word,
+  mapping: (word: string) => `{user: ${word}, port: 22}`,
+  reference: (word: string) => `{user: ${word}, store: !ref redis}`,
+  // No minion has an inventory.
+  grain: (word: string) => `{user: ${word}, site: !ref 'colonnade:grains:site'}`,
+  // More fields than the effects have rows.
+  huge: (word: string) => `{${Array.from({ length: 1100 }, (_, i) => `k${i}: ${word}`).join(', ')}}`,
+  deleted: () => undefined,
+};
+const HOSTS = ['shop-1', 'shop-2', 'shop-3'];
+const scope = fc.constantFrom('base', 'prod', 'tools', 'cache');
+const generated = fc.oneof(
+  fc.record({
+    host: fc.constantFrom(...HOSTS),
+    collections: fc.shuffledSubarray(['prod', 'tools', 'cache'], { minLength: 1 }),
+  }),
+  fc.record({
+    scope,
+    name: fc.constantFrom('motd', 'sessions', 'sudoers'),
+    shape: fc.constantFrom('text', 'mapping', 'reference', 'grain', 'deleted'),
+  }),
+  fc.record({ scope, name: fc.constant('redis'), shape: fc.constantFrom('text', 'deleted') }),
+);
+/** Every run includes an outage, a new host whose pillar lacks a grain, and lists that are cut short. */
+const FIRST: Step[] = [
+  { scope: 'cache', name: 'redis', shape: 'text' },
+  { scope: 'prod', name: 'sessions', shape: 'reference' },
+  { host: 'shop-2', collections: ['prod'] },
+  { scope: 'tools', name: 'sudoers', shape: 'grain' },
+  { host: 'shop-3', collections: ['prod', 'tools'] },
+  { scope: 'tools', name: 'sudoers', shape: 'grain' },
+  { scope: 'cache', name: 'big', shape: 'huge' },
+  { scope: 'tools', name: 'big', shape: 'huge' },
+  { host: 'shop-1', collections: ['prod', 'cache', 'tools'] },
+  { scope: 'tools', name: 'big', shape: 'deleted' },
+  { scope: 'cache', name: 'big', shape: 'deleted' },
+];
+
+test('the CLI, Markdown and the console show or count all that a protected minion gains or loses', {
+  skip: withoutBrowser,
+}, async () => {
+  await using world = await stackForTests();
+  await using browser = await launchBrowser();
+  await using dir = await tempDir('reviews');
+  const { api, secrets } = world.stack;
+  const lead = (await addUser(world, { sub: 'lead', roles: ['viewer'] })).token;
+  const run = async (words: string[], codes = [0], token = secrets.adminToken) => {
+    const env = { COLONNADE_URL: api.url, COLONNADE_TOKEN: token };
+    const { code, stdout, stderr } = await runInProcess(words, { env, cwd: dir.path });
+    assert.ok(codes.includes(code ?? -1), `${words.join(' ').slice(0, 200)}: ${code}\n${stdout}${stderr}`);
+    return stdout;
+  };
+  const merge = async (id: string): Promise<Pillars> => {
+    const { value } = await world.api.call('GET', `/explain?master=m&minion_id=${id}`);
+    const { keys } = toPlain(value ?? null) as { keys: { name: string; value: unknown; fields: unknown }[] };
+    return new Map(keys.map((key) => [key.name, JSON.stringify(key.fields ?? key.value)]));
+  };
+
+  const write = writeEstate(world.api);
+  const members = new Map(HOSTS.slice(0, 2).map((host) => [host, ['prod', 'cache']]));
+  await world.addMaster('m');
+  for (const id of ['prod', 'tools', 'cache']) await write.collection(id);
+  for (const [host, collections] of [...members, ['spare', []] as const])
+    await write.minion('m', host, [...collections]);
+  await world.api.call('PUT', '/review', fromPlain({ enabled: true }));
+  await run('protection set prod --collection prod --approver lead'.split(' '));
+  const tab = await openTab(browser, api.url);
+  await tab.signIn(lead, 'proposals');
+  await tab.sees('No proposals yet');
+
+  const seen = new Set<string>();
+  for (const [i, step] of [...FIRST, ...fc.sample(generated, isSoakTest ? 300 : 16)].entries()) {
+    const folder = path.join(dir.path, String(i));
+    await run(['pull', folder]);
+    const command = editFiles(folder, step, `w${i}w`);
+    if (command === undefined) continue;
+    const markdown = await run(['plan', folder, '--format', 'markdown'], [0, 7]);
+    const { id } = JSON.parse(await run([...command, '--propose', '--reason', `Step ${i}`, '--json'], [9]));
+    const reviews = {
+      CLI: readText(await run(['proposal', 'get', id], [0], lead)),
+      Markdown: readMarkdown(markdown),
+      console: await readConsole(tab, id),
+    };
+
+    const had = new Map(members);
+    const before = new Map<string, Pillars>();
+    // A new host is compared with one that is in no collection.
+    for (const host of HOSTS) before.set(host, await merge(had.has(host) ? host : 'spare'));
+    const isHeld = [...reviews.console.values()].flat().some((row) => row.includes('The protection prod'));
+    await (isHeld
+      ? run(['proposal', 'approve', id, '--apply', '--yes'], [0], lead)
+      : run(['proposal', 'apply', id]));
+    if ('host' in step) members.set(step.host, step.collections);
+
+    for (const [host, collections] of members) {
+      const [was, is] = [had.get(host)?.includes('prod'), collections.includes('prod')];
+      if (!was && !is) continue;
+      const after = await merge(host);
+      for (const [medium, review] of Object.entries(reviews)) {
+        // A proposal shows the whole pillar of a minion that becomes protected.
+        const old = was || medium === 'Markdown' ? (before.get(host) as Pillars) : new Map();
+        const where = `${medium}, ${host}, step ${i}: ${JSON.stringify(step)}`;
+        for (const kind of assertComplete(review, host, old, after, where)) seen.add(`${medium} ${kind}`);
+      }
+    }
+  }
+  assert.equal(seen.size, 3 * 4, `not every medium met every kind of change: ${[...seen].sort()}`);
+  assert.deepEqual(tab.faults, []);
+});
+
+/** @returns the command that makes the same change, or undefined if the step changes nothing */
+function editFiles(folder: string, step: Step, word: string): string[] | undefined {
+  const name =
+    'host' in step ? `minions/m/${step.host}` : step.scope === 'base' ? 'base' : `collections/${step.scope}`;
+  const file = path.join(folder, `${name}.yaml`);
+  const document = parseDocument(existsSync(file) ? readFileSync(file, 'utf8') : '');
+  const save = (command: string[]) => {
+    mkdirSync(path.dirname(file), { recursive: true });
+    writeFileSync(file, String(document));
+    return command;
+  };
+  if ('host' in step) {
+    if (String(document.toJS()?.collections) === String(step.collections)) return undefined;
+    document.set('collections', step.collections);
+    return save(['minion', 'set', 'm', step.host, ...step.collections.flatMap((id) => ['--collection', id])]);
+  }
+  const [at, text] = [['pillars', step.name], SHAPES[step.shape](word)];
+  const target = [
+    step.name,
+    '--force',
+    ...(step.scope === 'base' ? ['--base'] : ['--collection', step.scope]),
+  ];
+  const exists = document.hasIn(at);
+  if (text === undefined)
+    return exists && document.deleteIn(at) ? save(['pillar', 'delete', ...target, '--yes']) : undefined;
+  document.setIn(at, parseDocument(text).contents);
+  return save(['pillar', exists ? 'set' : 'create', ...target, '--as', 'yaml', '--value', text]);
+}
+
+/** @returns the kinds of change that the review had to tell */
+function assertComplete(
+  review: Review,
+  host: string,
+  before: Pillars,
+  after: Pillars,
+  where: string,
+): string[] {
+  const rowsOf = (title: RegExp) =>
+    [...review].flatMap(([one, rows]) => (title.test(one) ? [one, ...rows] : []));
+  const all = rowsOf(/./u).join('\n');
+  const message = (what: string) => `${where}\n${what}\n${all.slice(0, 3000)}`;
+  const lists = (title: RegExp, name: string) =>
+    rowsOf(title).some(
+      (row) => row.split(/[:\s]/u)[0] === name && (row.includes(`m/${host}`) || row.includes('all 4')),
+    );
+  const wordsOf = (text = '') => new Set(text.match(/w\d+w/gu));
+  const faultsOf = (text = '') => text.includes('"fault"');
+  const kinds: string[] = [];
+  const missing: string[] = [];
+  for (const name of new Set([...before.keys(), ...after.keys()])) {
+    const [had, has] = [before.get(name), after.get(name)];
+    if (faultsOf(has) && !faultsOf(had)) {
+      assert.ok(lists(/^Broken references/u, name), message(`${name} breaks`));
+      kinds.push('broken');
+    }
+    const gained = wordsOf(has).difference(wordsOf(had));
+    if (gained.size === 0 && wordsOf(had).isSubsetOf(wordsOf(has))) continue;
+    kinds.push(gained.size > 0 ? 'gained' : 'lost');
+    if (!lists(/^(?:Effects on|Pillars of|Broken references)/u, name)) missing.push(name);
+    else if (!/left out|not all shown/u.test(all))
+      for (const word of gained) assert.ok(all.includes(word), message(`${name} gets ${word}`));
+  }
+  const named = new Set(rowsOf(/^More paths/u).map((row) => row.split(':')[0]));
+  const counts = rowsOf(/^Effects on/u)
+    .join('\n')
+    .matchAll(/(\d+) (?:more left out|pillars? ha(?:s|ve) more)/gu);
+  const counted = [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
+  assert.ok(missing.filter((name) => !named.has(name)).length <= counted, message(`${missing} left out`));
+  return missing.length > 0 ? [...kinds, 'cut'] : kinds;
+}
+
+/** Splits text into rows without their signs. A row includes the lines of its diff. */
+function splitRows(text: string): string[] {
+  return text.split(/\n(?! *(?:[-+] )?\|)/u).map((row) => row.replace(/^ *(?:[-+~!*] )?/u, ''));
+}
+
+function readText(text: string): Review {
+  const sections = text.split(/\n(?! )/u).map(splitRows);
+  return new Map(sections.map(([title = '', ...rows]) => [title, rows]));
+}
+
+function readMarkdown(text: string): Review {
+  const sections = text.split('\n\n**').map(splitRows);
+  return new Map(sections.map(([title = '', ...rows]) => [title, rows]));
+}
+
+const VISIBLE_SECTIONS = `[...document.querySelectorAll('main section')].map((section) => [
+  section.querySelector('h2').innerText,
+  [...section.querySelectorAll(':scope > ul > li')].map((row) => row.innerText),
+])`;
+
+async function readConsole(tab: Tab, id: string): Promise<Review> {
+  await tab.go(`proposals/${id}`);
+  await tab.page.getByLabel('Approvals', { exact: true }).waitFor();
+  return new Map(await tab.page.evaluate<[string, string[]][]>(VISIBLE_SECTIONS));
+}
