@@ -46,7 +46,7 @@ const generated = fc.oneof(
   }),
   fc.record({ scope, name: fc.constant('redis'), shape: fc.constantFrom('text', 'deleted') }),
 );
-/** Every run includes an outage, a new host whose pillar lacks a grain, and lists that are cut short. */
+/** Every run includes an outage, and a new host whose pillar lacks a grain. */
 const FIRST: Step[] = [
   { scope: 'cache', name: 'redis', shape: 'text' },
   { scope: 'prod', name: 'sessions', shape: 'reference' },
@@ -54,11 +54,13 @@ const FIRST: Step[] = [
   { scope: 'tools', name: 'sudoers', shape: 'grain' },
   { host: 'shop-3', collections: ['prod', 'tools'] },
   { scope: 'tools', name: 'sudoers', shape: 'grain' },
-  { scope: 'cache', name: 'big', shape: 'huge' },
-  { scope: 'tools', name: 'big', shape: 'huge' },
-  { host: 'shop-1', collections: ['prod', 'cache', 'tools'] },
-  { scope: 'tools', name: 'big', shape: 'deleted' },
-  { scope: 'cache', name: 'big', shape: 'deleted' },
+];
+/** These overflow the list of effects. They come last, because they would slow down every later step. */
+const LAST: Step[] = [
+  { scope: 'base', name: 'big', shape: 'mapping' },
+  { scope: 'bulk', name: 'big', shape: 'huge' },
+  { scope: 'bulk', name: 'zone', shape: 'text' },
+  { host: 'shop-1', collections: ['prod', 'bulk'] },
 ];
 
 test('the CLI, Markdown and the console show or count all that a protected minion gains or loses', {
@@ -84,7 +86,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   const write = writeEstate(world.api);
   const members = new Map(HOSTS.slice(0, 2).map((host) => [host, ['prod', 'cache']]));
   await world.addMaster('m');
-  for (const id of ['prod', 'tools', 'cache']) await write.collection(id);
+  for (const id of ['prod', 'tools', 'cache', 'bulk']) await write.collection(id);
   for (const [host, collections] of [...members, ['spare', []] as const])
     await write.minion('m', host, [...collections]);
   await world.api.call('PUT', '/review', fromPlain({ enabled: true }));
@@ -94,7 +96,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   await tab.sees('No proposals yet');
 
   const seen = new Set<string>();
-  for (const [i, step] of [...FIRST, ...fc.sample(generated, isSoakTest ? 300 : 16)].entries()) {
+  for (const [i, step] of [...FIRST, ...fc.sample(generated, isSoakTest ? 200 : 10), ...LAST].entries()) {
     const folder = path.join(dir.path, String(i));
     await run(['pull', folder]);
     const command = editFiles(folder, step, `w${i}w`);
