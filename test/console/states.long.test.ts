@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { fromPlain } from '@colonnade/value';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
 import { MASTER, SHOP } from './estate.ts';
@@ -61,6 +62,12 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
       await tab.button('Try again now').waitFor();
       await page.unrouteAll({ behavior: 'wait' });
     }
+  });
+
+  test("a token for a master's inventories says so in place of its roles", async () => {
+    await world.api.call('POST', '/tokens', fromPlain({ sub: 'sender', inventories_of: MASTER }));
+    await tab.go('tokens');
+    await tab.row(`inventories of ${MASTER}`).waitFor();
   });
 
   testPillars(() => ({ world, tab }));

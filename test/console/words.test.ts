@@ -5,7 +5,6 @@ import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
 import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
-import { listRoles } from '../../packages/console/app/lib/roles.ts';
 import { maskSealed, verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
 import { describeInWords } from '../../packages/console/app/screens/proposals/words.ts';
@@ -187,8 +186,4 @@ test("a change to a minion's memberships is a sentence", () => {
   assert.equal(say('create', undefined, ['web']), 'm/shop-2 is added, and joins web.');
   assert.equal(say('delete', ['web']), 'm/shop-2 is deleted, and leaves web.');
   assert.match(say('update', ['a', 'b'], ['b', 'a']) ?? '', /in this order: b, a\.$/u);
-});
-
-test("a token for a master's inventories says so in place of its roles", () => {
-  assert.equal(listRoles({ roles: [], scoped_roles: [], inventories_of: 'east' }), 'inventories of east');
 });
