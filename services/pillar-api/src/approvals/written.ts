@@ -20,7 +20,7 @@ import { describePillar } from './describe.ts';
 /** A trace is read with every list of proposals, so it must stay small. */
 const MAX_PILLARS = 100;
 const MAX_ROW_CHARS = 8192;
-/** The suffix that `describeChanges` adds to a path. The rows that are read from the history lack it. */
+/** The suffix that a proposal adds to a path, for moves only up to 0.4.0. The rows from the history lack it. */
 const VERB = / \((?:unseal|move|rename|restore)\)$/u;
 
 export function traceOf(
