@@ -282,6 +282,18 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     assert.deepEqual([code, missing.code, unknown.code], [1, 1, 1]);
   });
 
+  test('a runner names a wrong argument and fails', async () => {
+    for (const [line, problem] of [
+      ['colonnade.export token aply=True', /unknown argument aply: did you mean apply\?/u],
+      ['colonnade.explain', /missing a required argument: 'minion'/u],
+      ['colonnade_files.relay requst=1', /unknown argument requst/u],
+    ] as const) {
+      const { code, text } = await salt.saltRun(...line.split(' '));
+      assert.match(text, problem);
+      assert.equal(code, 1, text);
+    }
+  });
+
   test('the runner sends the inventory of a running minion', async () => {
     const { value, text } = await salt.saltRun('colonnade.inventory', RUNNING);
     assert.deepEqual(value, { sent: 1 }, text);

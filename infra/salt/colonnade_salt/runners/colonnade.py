@@ -9,6 +9,7 @@ import salt.loader
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.arguments import checking_arguments
 from colonnade_salt.lib.errors import ColonnadeError, misconfigured
 from colonnade_salt.lib.explain import explain_pillar
 from colonnade_salt.lib.files import describe_unexpected
@@ -17,7 +18,10 @@ from colonnade_salt.lib.fleet import send_inventories
 # Without this list, Salt may expose imported functions as commands too.
 __load__ = ["compare", "explain", "export", "inventory"]
 
+_checked = checking_arguments(lambda problem: _finished(_stopped(problem)))
 
+
+@_checked
 def explain(minion, pillarenv=None, saltenv="base", key=None):
     """
     Show each key in a minion's effective pillar, where it came from, and what it overrode. Secrets are masked.
@@ -35,6 +39,7 @@ def explain(minion, pillarenv=None, saltenv="base", key=None):
     return _report(explain_pillar, minion, pillarenv, saltenv, key)
 
 
+@_checked
 def export(
     token_file,
     apply=False,
@@ -95,6 +100,7 @@ def export(
     return _report(_of_move("export_estate"), token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
 
 
+@_checked
 def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillarenv=None):
     """
     Check that each minion gets the same pillar from Colonnade as from the files. See ``export`` for the arguments.
@@ -109,6 +115,7 @@ def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillar
     return _report(_of_move("compare_estate"), pillarenv=pillarenv, **rendering)
 
 
+@_checked
 def inventory(tgt="*", hosts=None, cached=False):
     """
     Send the grains of the minions that match a glob to Colonnade as their inventories.
@@ -150,6 +157,10 @@ def _report(work, *args, **kwargs):
         result = _stopped(str(error))
     except OSError as error:
         result = _stopped(describe_unexpected(error))
+    return _finished(result)
+
+
+def _finished(result):
     # The result's code is salt-run's exit code. This one is the job's success flag.
     __context__["retcode"] = result.get("retcode", 0)
     return result

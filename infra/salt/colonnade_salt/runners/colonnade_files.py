@@ -20,6 +20,7 @@ from cryptography.hazmat.primitives.asymmetric import padding
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
 
 from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.arguments import checking_arguments
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.options import master_token, required_options
 
@@ -33,6 +34,7 @@ class _Refused(Exception):
     """A refusal whose message is sent to the minion."""
 
 
+@checking_arguments(lambda problem: {"error": problem, "retcode": 1})
 def relay(request):
     """
     Perform one signed step of a transfer, and return ``answer`` or ``error``.
