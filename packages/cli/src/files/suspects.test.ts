@@ -67,6 +67,15 @@ test('the values that an export was told to leave plain are not asked about agai
   assert.equal(left('web').length, 4);
 });
 
+test('a remembered position in a list covers no other value', () => {
+  const remembered = pillar('colonnade_plain', ['db:0']);
+  const scope = { kind: 'collection', id: 'm1.00-plain' };
+  const settings = withExported({}, [{ ...remembered, scope } as FileRecord]);
+  const left = (value: object) => findSuspects(pillar('db', value), settings).map(({ text }) => text);
+  assert.deepEqual(left([{ password: 'a' }, { password: 'b' }]), ['b']);
+  assert.deepEqual(left({ password: 'c' }), ['c']);
+});
+
 test('a value counts as stored only with the same path and text', () => {
   const isStored = heldIn([pillar('db', { passwords: ['one'], token: 'two' })]);
   const edited = pillar('db', { passwords: ['new', 'one'], token: 'one' });

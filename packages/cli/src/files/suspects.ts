@@ -21,12 +21,13 @@ const NAMES_SECRET = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:k
 export function findSuspects(record: FileRecord, settings: Settings | undefined): Suspect[] {
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
   if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS) return [];
-  return suspectedScalars([record.name], record.form).flatMap(({ steps, text }) => {
+  return suspectedScalars([record.name], record.form).flatMap(({ steps, exact, text }) => {
     const keys = [record.name, ...steps];
     const paths = keys.map((_, length) => writeReference(record.name, steps.slice(0, length)));
-    const fields = steps.filter((step) => step !== '*');
-    const withoutItems = fields.map((_, at) => writeReference(record.name, fields.slice(0, at + 1)));
-    if ([...paths, ...withoutItems].some((path) => isListed(path, settings))) return [];
+    const spellings = [exact, steps.filter((step) => step !== '*')].flatMap((some) =>
+      some.map((_, at) => writeReference(record.name, some.slice(0, at + 1))),
+    );
+    if ([...paths, ...spellings].some((path) => isListed(path, settings))) return [];
     const named = paths[keys.findIndex((key) => NAMES_SECRET.test(String(key)))];
     return { path: writeReference(record.name, steps), text, field: steps.map(String), named };
   });
@@ -42,9 +43,7 @@ export function withExported(
     return one.scope.kind === 'collection' && one.scope.id.endsWith('.00-plain') ? one.form.map(String) : [];
   });
   if (globs.length === 0) return settings;
-  // The export can name a position in a list, but a suspect's path has none.
-  const anyItem = globs.map((glob) => glob.replaceAll(/:\d+(?=:|$)/gu, ''));
-  return { ...settings, not_secret: [...new Set([...(settings?.not_secret ?? []), ...globs, ...anyItem])] };
+  return { ...settings, not_secret: [...new Set([...(settings?.not_secret ?? []), ...globs])] };
 }
 
 export function isListed(path: string, settings: Settings | undefined): boolean {

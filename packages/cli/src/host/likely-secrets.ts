@@ -5,7 +5,7 @@ import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 import { looksSecret } from './secret-guess.ts';
 
 type Imported = { kind?: unknown; name?: unknown; value?: unknown; outline?: unknown; is_secret?: unknown };
-type Suspected = { steps: Step[]; text: string };
+type Suspected = { steps: Step[]; exact: Step[]; text: string };
 
 const MOST_NAMED = 20;
 
@@ -55,7 +55,8 @@ function readablePart({ value, outline }: Imported): unknown {
 }
 
 /**
- * Finds an outline's plain scalars that look like secrets. In their steps, `*` represents any list item.
+ * Finds an outline's plain scalars that look like secrets. In their `steps`, `*` represents any list item, while
+ * `exact` has its position.
  * @param keys the path to the outline, starting with the pillar's name
  */
 export function suspectedScalars(keys: readonly string[], outline: Value): Suspected[] {
@@ -65,11 +66,12 @@ export function suspectedScalars(keys: readonly string[], outline: Value): Suspe
 function suspectedIn(keys: readonly string[], value: unknown): Suspected[] {
   if (value === null || value === undefined) return [];
   if (typeof value !== 'object')
-    return looksSecret(keys, String(value)) ? [{ steps: [], text: String(value) }] : [];
+    return looksSecret(keys, String(value)) ? [{ steps: [], exact: [], text: String(value) }] : [];
   const isList = Array.isArray(value);
   return Object.entries(value).flatMap(([key, member]) =>
-    suspectedIn(isList ? keys : [...keys, key], member).map(({ steps, text }) => ({
+    suspectedIn(isList ? keys : [...keys, key], member).map(({ steps, exact, text }) => ({
       steps: [isList ? '*' : key, ...steps],
+      exact: [isList ? Number(key) : key, ...exact],
       text,
     })),
   );

@@ -23,7 +23,6 @@ const POINTER =
   /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
-const STATE_NAME = /^[a-z_]+(\.[a-z_]+)+$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
 const EMBEDDED =
   /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
@@ -51,7 +50,7 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   const last = words.at(-1) ?? '';
   if (PUBLIC_TEXT.test(text) || POINTER.test(text) || NEVER_SECRET.test(last)) return false;
   if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
-  const names = words.filter((_, at) => !onlyNamesJob(words, at, text));
+  const names = words.filter((_, at) => !onlyNamesJob(words, at));
   if (names.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
   if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);
@@ -90,8 +89,8 @@ function snakeCase(key: string): string {
 }
 
 /** A scheduled job such as `renew_credentials` may have a secret among its arguments, but not in its settings. */
-function onlyNamesJob(words: readonly string[], at: number, text: string): boolean {
+function onlyNamesJob(words: readonly string[], at: number): boolean {
   const next = words[at + 1];
   if (next === undefined || words[at - 1] !== 'schedule') return false;
-  return JOB_SETTING.test(next) || STATE_NAME.test(text);
+  return JOB_SETTING.test(next) || words.slice(at + 1).join(':') === 'kwargs:mods';
 }

@@ -46,7 +46,6 @@ _POINTER = re.compile(
 _JOB_SETTING = re.compile(
     r"function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner"
 )
-_STATE_NAME = re.compile(r"[a-z_]+(\.[a-z_]+)+")
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
 _EMBEDDED = re.compile(
     r"://(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
@@ -88,7 +87,7 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
         return False
     if any("webhook" in word for word in words) and _URL_WITH_TOKEN.match(text):
         return True
-    names = (word for at, word in enumerate(words) if not _only_names_job(words, at, text))
+    names = (word for at, word in enumerate(words) if not _only_names_job(words, at))
     if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in names):
         return True
     if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):
@@ -129,10 +128,10 @@ def _is_public(key: str, text: str) -> bool:
     return bool(_PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(key))
 
 
-def _only_names_job(words: list[str], at: int, text: str) -> bool:
+def _only_names_job(words: list[str], at: int) -> bool:
     """A scheduled job such as ``renew_credentials`` may have a secret among its arguments, but not in its settings."""
     is_job = 0 < at < len(words) - 1 and words[at - 1] == "schedule"
-    return is_job and bool(_JOB_SETTING.fullmatch(words[at + 1]) or _STATE_NAME.fullmatch(text))
+    return is_job and (bool(_JOB_SETTING.fullmatch(words[at + 1])) or words[at + 1 :] == ["kwargs", "mods"])
 
 
 def _holds_no_secret(text: str) -> bool:
