@@ -59,6 +59,21 @@ class Plain(unittest.TestCase):
         self.assertEqual(list(marked({"args": "-p Hq7nD4sYc1Jf6XeA"}, secrecy, Stored()).fields), [("app", "args")])
         self.assertTrue(marked({"Hq7nD4sYc1Jf6XeA": 1}, secrecy, Stored()).is_whole)
 
+    def test_a_remembered_glob_does_not_expose_a_copy_next_to_a_reference(self):
+        estate = Estate(decrypted={field_id(("db", "pw"), "Hq7nD4sYc1Jf6XeA")})
+        secrecy = Secrecy(estate, [], [], [("app", '{"args":"-p Hq7nD4sYc1Jf6XeA web1"}')], remembered=["app"])
+        pillar = marked({"args": {"!text": "-p Hq7nD4sYc1Jf6XeA ${colonnade:minion}"}}, secrecy, Stored())
+        self.assertEqual(pillar.secret_references(), {("app", "args")})
+
+    def test_a_remembered_glob_exposes_only_copies_of_guessed_secrets(self):
+        for estate, fields in (
+            (Estate(encrypted={"db": "its file is encrypted as a whole"}), [("app", "args")]),
+            (Estate(in_secret_files={field_id(("db", "pw"), "Hq7nD4sYc1Jf6XeA")}), [("app", "args")]),
+            (Estate(), []),
+        ):
+            secrecy = Secrecy(estate, [], [], [("db", '{"pw":"Hq7nD4sYc1Jf6XeA"}')], remembered=["app"])
+            self.assertEqual(list(marked({"args": "-p Hq7nD4sYc1Jf6XeA"}, secrecy, Stored()).fields), fields)
+
     def test_the_next_export_of_the_same_master_remembers_plain(self):
         self.assertEqual(plain.plain_records("m1", []), [])
         _, record = plain.plain_records("m1", ["db:password"])

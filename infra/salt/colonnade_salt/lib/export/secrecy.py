@@ -12,6 +12,7 @@ from .values import field_id, keys_of, leaves, matches_any
 
 CONTAINS_SECRET = "contains a secret"
 _ENCRYPTED, _NAMED = "was encrypted in its file", "is named in secrets="
+_GUESSED = "looks like a secret"
 
 
 class Secrecy:
@@ -45,7 +46,7 @@ class Secrecy:
             is_whole = bool(self.why_whole(read_key(path[0])))
             if is_whole or why or (keys in self._sealed and not self.is_plain(path)):
                 is_certain = why in (_ENCRYPTED, _NAMED) or (is_whole and len(keys) == 1)
-                for known in (self.known, self.certain) if is_certain else (self.known,):
+                for known in (self.known, self.certain) if is_whole or why not in (None, _GUESSED) else (self.known,):
                     known.add(keys[-1], readable(scalar), is_certain)
         self._secret_paths = {keys_of(path) for path, one in fields if not is_reference(one) and self.why(path, one)}
 
@@ -61,13 +62,11 @@ class Secrecy:
         """The reason to encrypt this field, worded to follow its path."""
         if (why := self._why(path, scalar)) or self.is_plain_now(path):
             return why
-        if self.is_plain(path):
-            is_copy = not is_reference(scalar) and self.certain.is_in_value(readable(scalar))
-            return CONTAINS_SECRET if is_copy else None
         if is_reference(scalar):
             # A reference doesn't contain the strings that it resolves to, so decide by its path.
             return CONTAINS_SECRET if keys_of(path) in self._secret_paths else None
-        return CONTAINS_SECRET if self.known.is_in_value(readable(scalar)) else None
+        known = self.certain if self.is_plain(path) else self.known
+        return CONTAINS_SECRET if known.is_in_value(readable(scalar)) else None
 
     def is_plain(self, path: tuple) -> bool:
         """Whether ``plain=`` names the field, or did so in an earlier export and the field is still readable."""
@@ -98,7 +97,7 @@ class Secrecy:
         if field_id(path, scalar) in self._estate.in_secret_files:
             return "is in a secret file"
         is_suspect = looks_secret(keys_of(path), readable(scalar)) and not self.is_plain(path)
-        return "looks like a secret" if is_suspect else None
+        return _GUESSED if is_suspect else None
 
     def _covers(self, path: tuple, globs: list[str]) -> bool:
         """Whether a glob names the field, a mapping above it or its pillar."""
