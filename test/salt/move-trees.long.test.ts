@@ -12,8 +12,8 @@ import { RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
-/** Each test in `trees/test_trees.py` needs its own master. */
-const WRITTEN_TREES = 18;
+/** Each tree in `trees/test_trees.py` needs its own master. */
+const WRITTEN_TREES = 27;
 
 test('exported trees are right for new minions and compatible with earlier exports', {
   skip: await reasonToSkip(),

@@ -17,6 +17,7 @@ from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import comparison, rules
 from colonnade_salt.lib.export.cases import examples_of, survey_grains
+from colonnade_salt.lib.export.crowding import excludes
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
 from colonnade_salt.lib.export.layers import add_proof, find_layers
@@ -46,7 +47,7 @@ SENT = ["os", "roles"]
 
 def use(**fields):
     """What the syntax of a template shows about one grain."""
-    flags = dict.fromkeys(("is_ordered", "is_integer", "is_printed", "is_matched"), False)
+    flags = dict.fromkeys(("is_ordered", "is_integer", "is_printed", "is_index", "is_matched"), False)
     return types.SimpleNamespace(**{"place": (None, 1), "values": [], "items": [], **flags, **fields})
 
 
@@ -127,6 +128,19 @@ class Rules(unittest.TestCase):
             "not ( db* or not G@os:Ro* )": "web22",
         }.items():
             self.assertEqual(self.members(text), members, text)
+
+    def test_rules_exclude_each_other_only_if_no_minion_matches_both(self):
+        targets = ["web*", "web1*", "db*", "*1", "*x", "L@web1,db1", "not web*", "web* or db*", "db* and G@os:Rocky"]
+        targets += ["G@os:Deb*", "G@os:rocky", "G@roles:app", "G@roles:cache", "not G@roles:app"]
+        found = [rules.rule_of("compound", text, {}, GRAINS.values()) for text in targets]
+        found += [rules.one_of(rules.GRAINS + "roles", [role]) for role in ("app", "cache")]
+        found += map(rules.negated, found[-2:])
+        minions = list(itertools.product([*GRAINS, "dbx", "db2", "mail"], GRAINS.values()))
+        for pair in itertools.combinations(found, 2):
+            if excludes(*pair, lambda field: "roles" not in field):
+                self.assertFalse(any(all(rules.holds(rule, *one) for rule in pair) for one in minions), pair)
+        for one, other in ((0, 2), (3, 4), (0, 6), (4, 5), (9, 10), (8, 9), (14, 16)):
+            self.assertTrue(excludes(found[one], found[other], lambda field: "roles" not in field), (one, other))
 
     def test_a_bracket_in_a_stored_glob_is_literal(self):
         rule = {"field": "minion_id", "op": "glob", "pattern": "[ab]*"}

@@ -137,7 +137,7 @@ class Master:
     def pillar_of(self, minion):
         return move._bridge(self.opts)({"id": minion, "pillarenv": None})
 
-    def from_files(self, minion, grains, pillarenv=None, emptied=()):
+    def from_files(self, minion, grains, pillarenv=None, emptied=(), saltenv=None):
         """Return the pillar that Salt gives while some files are empty."""
         grains, texts = (
             with_names(minion, grains),
@@ -145,7 +145,7 @@ class Master:
         )
         self.write(dict.fromkeys(texts, ""))
         try:
-            return salt.pillar.Pillar(dict(self.opts), grains, minion, None, pillarenv=pillarenv).compile_pillar()
+            return salt.pillar.Pillar(dict(self.opts), grains, minion, saltenv, pillarenv=pillarenv).compile_pillar()
         finally:
             self.write(texts)
 

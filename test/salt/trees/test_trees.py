@@ -14,6 +14,7 @@ from unittest import mock
 import colonnade_salt
 import psutil
 import salt.output
+from colonnade_salt.lib.export import move
 from colonnade_salt.lib.fleet import send_inventories
 from master import Master
 
@@ -106,6 +107,105 @@ class Trees(unittest.TestCase):
         self.assertEqual(master.add("web2", NORTH, ["sls.role"]), {"app": {"log": "info", "owner": None}})
         master.write({"top.sls": "base: {'*': [role], 101: [role]}"})
         self.assertEqual(unproved_of(master.export()), {"top.sls": "1: has a target that YAML doesn't read as text"})
+
+    def test_a_host_like_another_gets_no_null_from_shared_values_or_an_earlier_export(self):
+        role = "{% if grains.id | length == 4 %}app: {slot: {{ grains.id | upper }}, log: info, owner: null}{% endif %}"
+        files = {"top.sls": "base: {'*': [role], 'I@a:b or web*': [old]}", "role.sls": role}
+        files["old.sls"] = "old: {slot: {{ grains.id | upper }}, port: 1}"
+        for release in (None, "0.4"):
+            master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH, "db1": NORTH})
+            if release:
+                master.export_with_release(release)
+            self.moved(master)
+            like = [one.removeprefix(f"{master.id}.") for one in master.memberships("web1")]
+            wanted = {"app": {"log": "info", "owner": None}, "old": {"port": 1}}
+            with self.subTest(release):
+                self.assertEqual(master.add("web3", NORTH, like), wanted)
+
+    def test_a_file_is_listed_if_an_include_fails_or_a_lookup_finds_a_method(self):
+        files = {
+            "top.sls": "base: {'*': [outer, tested, printed, nested]}",
+            "outer.sls": "tls: true\ninclude: [inner]",
+            "inner.sls": "gateway: {{ {'north': {'ip': 1} }[grains.area].ip }}",
+            "tested.sls": "at: {{ grains.area }}\nopen: {{ not {'north': 1}[grains.area] | default(0) }}",
+            "printed.sls": "vpn: {{ {'north': 1}[grains.area] }}",
+            "nested.sls": "dns: {{ {'north': {'ip': 1} }[grains.area].ip }}\nos: {{ {'Debian': 1}[grains.os] }}",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH})
+        report, pop = self.moved(master), {**NORTH, "area": "pop"}
+        from_salt = master.from_files("web2", pop)
+        self.assertEqual((from_salt["tls"], from_salt["open"]), (True, False))
+        self.assertIn("built-in method", from_salt["vpn"])
+        reasons = {
+            "outer.sls": "2: fails for some minions in inner.sls:1",
+            "tested.sls": "1: may find a dict method with the grain area: use .get()",
+        }
+        self.assertEqual((master.add("web2", pop), unproved_of(report)), ({}, reasons))
+        self.assertRegex(report["warnings"][0], "dict method.*gets nothing from: printed.sls$")
+        master.write({"top.sls": "include: [more]\nbase: {'*': [nested]}"})
+        master.write({"more.sls": "base: {'*': [{{ {'north': ['printed']}[grains.area][0] }}]}"})
+        self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": "1: is not valid for some minions"})
+
+    def test_no_new_minion_matches_more_collections_than_it_can_have(self):
+        top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}
+        top.update({"web*": ["web"], "db*": ["db"], "mail*": ["mail"]})
+        files = {f"{name}.sls": f"{name}: 1" for [name] in top.values()}
+        files["top.sls"] = json.dumps({"base": top})
+        master = Master(SETTINGS, files, {"web1": {**NORTH, "roles": ["r63"]}})
+        report = self.moved(master)
+        self.assert_guarantee(master, report, "db1", {**NORTH, "roles": [f"r{at}" for at in range(64)]})
+        why = "1: may put a minion into more than 64 collections"
+        self.assertEqual(unproved_of(report), {f"r{at}.sls": why for at in (60, 61, 62)})
+
+    def test_a_scalar_in_a_later_tree_does_not_remove_the_mapping_of_an_earlier_one(self):
+        files = {
+            "local/top.sls": "base: {'*': [first]}",
+            "local/first.sls": "app: {a: 1}\ndb: {a: 1}",
+            "one/top.sls": "base: {'web*': [scalar], '*-eu': [mapping], 'db*': [none]}",
+            "one/scalar.sls": "app: false",
+            "one/mapping.sls": "app: {b: 2}",
+            "one/none.sls": "db: null",
+            "two/top.sls": "base: {'db*': [last]}",
+            "two/last.sls": "db: {b: 2}",
+        }
+        sources = {"roots": {"base": "local"}, "repositories": {"one": "base", "two": "base"}}
+        master = Master(SETTINGS, files, {"web1": NORTH, "db1": NORTH}, **sources)
+        report = self.moved(master)
+        self.assertEqual(master.pillar_of("db1"), master.from_files("db1", NORTH))
+        self.assertEqual(master.from_files("web2-eu", NORTH)["app"], {"a": 1, "b": 2})
+        self.assertEqual(unproved_of(report).get("mapping.sls"), "1: may merge with first despite git2.scalar")
+        self.assertRegex(report["warnings"][0], "added later don't merge with: db$")
+
+    def test_no_file_is_proved_if_the_saltenv_selects_the_tree(self):
+        files = {f"{env}/top.sls": f"{env}: {{'web*': [app]}}" for env in ("base", "dev")}
+        files.update({"base/app.sls": "release: stable", "dev/app.sls": "release: testing"})
+        master = Master(SETTINGS, files, {"web1": NORTH, "worker1": NORTH}, roots={"__env__": "__env__"})
+        minions = move.find_minions(master.opts, [], cached=True)
+        minions["worker1"]["saltenv"] = "dev"
+        self.assertEqual(master.from_files("web2", NORTH, saltenv="dev"), {"release": "testing"})
+        with mock.patch.object(move, "find_minions", return_value=minions):
+            report = self.moved(master, pillarenv="*")
+        reasons = {"top.sls": "1: the minions have different saltenvs, which no rule can test"}
+        self.assertEqual((master.add("web2", NORTH), unproved_of(report)), ({}, reasons))
+
+    def test_a_mapping_added_to_a_minion_merges_like_a_last_file(self):
+        files = {
+            "top.sls": "base: {'*': [app, vault], web2: [host], web1: [added]}",
+            "app.sls": "app: {tls: {port: 443, password: Xk29fjq0Pw8sLm3Z}, hosts: [a, b], log: {to: file}}\nsize: 1",
+            "vault.sls": "vault: {url: one, auth: {role: web}}",
+            "host.sls": "app: {log: syslog}",
+            "added.sls": "",
+        }
+        added = {"app": {"tls": {"port": 8443}, "hosts": ["b", "c"], "log": None, "new": {"a": 1}}, "size": {"b": 2}}
+        added["vault"] = {"auth": {"ttl": 5}}
+        for config in ({}, {"pillar_merge_lists": True}, {"pillar_source_merging_strategy": "overwrite"}):
+            master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH}, **config)
+            self.moved(master, secrets="vault")
+            for name, value in added.items():
+                own = {"tgt_type": "minion", "master": master.id, "minion_id": "web1"}
+                master.call("POST", "/pillars", {**own, "name": name, "value": value})
+            master.write({"added.sls": json.dumps(added)})
+            self.assertEqual(list(differences(master.pillar_of("web1"), master.from_files("web1", NORTH))), [], config)
 
     def test_tests_of_the_id_and_grain_targets_become_exact_rules(self):
         top = """

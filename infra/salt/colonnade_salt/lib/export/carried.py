@@ -6,17 +6,17 @@ They keep their rules and references, and the keys that they already have are re
 
 import contextlib
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from ..outline import write_key
 from .collection import Collection
 from .estate import Estate
-from .facts import filled, is_reference
+from .facts import filled, is_reference, without_placeholders
 from .layers import Layer
 from .naming import Names
 from .rules import is_understood
 from .stored import Stored
-from .values import REMOVE, is_mapping, leaves, text_of
+from .values import REMOVE, is_mapping, leaves, merge_all, text_of
 
 
 def is_same_shape(layer: Layer, planned: list[Collection], earlier: list[str], names: Names) -> bool:
@@ -54,7 +54,7 @@ def carry_over(
             keys = [key for key, some in inner.items() if len(some) >= (len(samples) if stored.secret else 1)]
             return {key: refreshed(stored, name, (*path, key), outline[key], inner[key]) for key in keys}
         pairs = [(minion, text_of(value)) for minion, value, overrides in samples if has_secret or not overrides]
-        # A placeholder stays a placeholder, because its value belongs to a variant or a minion.
+        # A placeholder stays a placeholder, because a variant may fill it in.
         is_current = not has_secret and any(_gives(outline, *pair, estate) for pair in pairs)
         if outline in (None, []) or not pairs or is_current:
             return outline
@@ -75,7 +75,32 @@ def carry_over(
                 one.pillars[name] = generalise(name, pairs)[0]
             else:
                 one.pillars[name] = refreshed(stored, name, (write_key(name),), stored.outline, samples)
+    for name in layer.texts:
+        _drop_placeholders([one for one in found if name in one.pillars], layer, name, strategy)
     return found
+
+
+def _drop_placeholders(collections: list[Collection], layer: Layer, name: str, strategy: str) -> None:
+    """Remove each null that only a member's own value replaces, because a new host would keep it."""
+    gaps = {one: set() for one in collections}
+    for minion, values in layer.members.items():
+        if joined := [one for one in collections if minion in one.members]:
+            given = merge_all([one.pillars[name] for one in joined], strategy)
+            paths = list(_unfilled(given, json.loads(values[name]), ()))
+            for one in joined:
+                gaps[one].update(paths)
+    for one, paths in gaps.items():
+        one.pillars[name] = without_placeholders(one.pillars[name], paths)
+        if () in paths and one.pillars[name] is None:
+            del one.pillars[name]
+
+
+def _unfilled(given: object, wanted: object, path: tuple) -> Iterator[tuple]:
+    if given is None and wanted is not None:
+        yield path
+    elif is_mapping(given) and is_mapping(wanted):
+        for key in given.keys() & wanted.keys():
+            yield from _unfilled(given[key], wanted[key], (*path, key))
 
 
 def kept(collection: str, estate: Estate, names: Names) -> Collection:

@@ -21,7 +21,7 @@ from .decryption import Rendering, changed, under_way, watch_salt
 from .estate import Estate
 from .reader import reading, watch_templates
 from .secrecy import Secrecy
-from .unproved import Unproved
+from .unproved import TemplateFails, Unproved
 from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of, words_in
 
 _MODULES = salt.loader.lazy.LOADED_BASE_NAME
@@ -274,9 +274,15 @@ class Compiler(salt.pillar.Pillar):
         if reading and defaults:
             raise Unproved("passes defaults to an include")
         file = self.tagged(saltenv), sls
-        with self._watching(sls) as rendering:
-            state, mods, errors = super().render_pstate(sls, saltenv, mods, defaults)
         path = self.client.get_state(sls, saltenv).get("dest") or sls
+        try:
+            with self._watching(sls) as rendering:
+                state, mods, errors = super().render_pstate(sls, saltenv, mods, defaults)
+        except TemplateFails:
+            if under_way:
+                # Salt would still give the other values of the file that includes this one.
+                raise Unproved("fails for some minions", path) from None
+            raise
         self.rendered.add(path)
         self.including.update([path] * ("include" in _as_mapping(rendering.state)))
         own = {key: item for key, item in _as_mapping(rendering.state).items() if key != "include"}

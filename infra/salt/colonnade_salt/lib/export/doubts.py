@@ -21,6 +21,7 @@ _MAPPING = "{}"
 def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
     """Distrust each file whose effect depends on other files in a way that collections cannot reproduce."""
     by_file, ends = {layer.file: layer for layer in layers}, functools.cache(lambda layer: _ends(layer, strategy))
+    has_trees = any(minion["trees"][1:] for minion in estate.minions.values())
 
     def conflict(one: Layer, other: Layer) -> bool:
         return any(len(ends(one)[path] | ends(other)[path]) > 1 for path in ends(one).keys() & ends(other).keys())
@@ -28,12 +29,24 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
     def extends_alias(one: Layer, other: Layer) -> bool:
         return strategy != "whole" and any(tuple(path) in ends(one) for path in other.proof["aliased"])
 
+    def merging(layer: Layer, path: tuple) -> set[str | None]:
+        return {_merges_as(text, strategy) for text in ends(layer).get(path, ())}
+
+    def find_survivors(first: Layer, second: Layer) -> Iterator[Layer]:
+        """Salt merges each tree by itself first, so a scalar that its own tree replaces wipes out no earlier tree."""
+        for path in ends(first).keys() & ends(second).keys():
+            for kind in (kind for kind in merging(second, path) - {None} if merging(first, path) - {kind}):
+                earlier = (one for one in _ruled(layers) if first.file in one.later and one.file[0] != first.file[0])
+                yield from (one for one in earlier if kind in merging(one, path))
+
     def find_reasons(first: Layer, second: Layer) -> Iterator[str]:
         if first.file in second.later and conflict(first, second):
             yield f"may be merged before or after {first.label}"
         for one, other in ((first, second), (second, first)):
             if other.file in one.later and set(other.proof["fragile"]) & set(one.proof["paths"]):
                 yield f"shares an include with {one.label}"
+        for one in find_survivors(first, second) if has_trees else ():
+            yield f"may merge with {one.label} despite {first.label}"
         # Salt would change every alias of the mapping.
         if extends_alias(second, first):
             yield f"extends a YAML anchor of {first.label}"
@@ -127,6 +140,13 @@ def _ends(layer: Layer, strategy: str) -> dict[tuple, set[str]]:
         for name, text in values.items():
             add((write_key(name),), json.loads(text))
     return found
+
+
+def _merges_as(text: str, strategy: str) -> str | None:
+    """The kind of an end that merges with others of its kind, or None if it replaces them."""
+    if strategy == "deep_unique" and text.startswith("["):
+        return "[]"
+    return _MAPPING if strategy != "whole" and text == _MAPPING else None
 
 
 def _may_repeat(first: set[str], second: set[str]) -> bool:

@@ -44,10 +44,10 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
 
 
 def without_placeholders(value: object, gaps: set[tuple], path: tuple = ()) -> object:
-    """Remove the nulls that :func:`generalise` left at these paths."""
+    """Remove the nulls and empty lists that :func:`generalise` left at these paths."""
     if not is_mapping(value):
         return value
-    kept = ((key, item) for key, item in value.items() if item is not None or (*path, key) not in gaps)
+    kept = ((key, item) for key, item in value.items() if item not in (None, []) or (*path, key) not in gaps)
     return {key: without_placeholders(item, gaps, (*path, key)) for key, item in kept}
 
 

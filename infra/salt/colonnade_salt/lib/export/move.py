@@ -126,7 +126,8 @@ def export_estate(opts, token_file, **arguments):
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
-    found = {**doubts, **find_notices(layers, plan, pillars.values()), **find_frozen(estate, plan, is_brief)}
+    found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values())}
+    found.update(find_frozen(estate, plan, is_brief))
     found.update(_risks(plan, pillars.values(), secrecy, options))
     found.update(find_copies(pillars.values(), secrecy.known))
     found.update(earlier.changes(plan, pillars.values()))
@@ -228,9 +229,11 @@ def _doubt_master(opts, sources, estate):
         strategy = "aggregate" if "yamlex" in renderer else "recurse"
     if strategy not in ("recurse", "overwrite"):
         return f"the master merges with the strategy {strategy}"
-    pillarenvs = {minion["pillarenv"] for minion in estate.minions.values() if minion["id"] != opts["id"]}
-    if sources.has_several_environments and len(pillarenvs) > 1:
+    minions = [minion for minion in estate.minions.values() if minion["id"] != opts["id"]]
+    if sources.has_several_environments and len({one["pillarenv"] for one in minions}) > 1:
         return "the minions have different pillarenvs, which no rule can test"
+    if sources.is_dynamic and len({one["saltenv"] for one in minions if not one["pillarenv"]}) > 1:
+        return "the minions have different saltenvs, which no rule can test"
     if opts.get("env_order") and len({env for env, *_ in estate.targets}) > 1:
         return "the master reorders its environments with env_order"
     return None
@@ -268,7 +271,7 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
             # A minion can ask for a single collection, so removing a secret from its pillar would not hide it.
             limits.without_exceptions | {one.name for one in pillars.values() if one.reasons} & plan.excepted,
         )
-        is_outdated = withhold(layers, top_proof, plan, pillars.values())
+        is_outdated = withhold(layers, top_proof, plan, pillars.values(), estate)
         if stricter == limits and not is_outdated:
             return plan, records, pillars, doubts
         limits = stricter

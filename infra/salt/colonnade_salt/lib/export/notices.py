@@ -31,17 +31,21 @@ def find_kept_rules(plan: Plan) -> set[str]:
     return {one.id for file in plan.carried for one in plan.of_file[file] if one.rule} | plan.kept_rules
 
 
-def find_notices(layers: list[Layer], plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable[str]]:
+def find_notices(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable]:
     """Map the reason of each warning to its subjects."""
     kept = find_kept_rules(plan)
     secrets = {pillar.name for pillar in pillars if pillar.reasons and pillar.scope[1] in kept}
     idle = (layer for layer in layers if not (layer.members or layer.doubt or layer.is_templated))
     unmatched = {text for layer in idle for _, text, _ in layer.targets if re.fullmatch(r"[\w.-]+", text)}
+    indexed = [_name_of(one) for one in layers if one.rule and not one.is_own and one.proof["prints_method"]]
+    indexed += ["top.sls"] * ("doubt" not in top_proof and top_proof["prints_method"])
     return {
         "the guarantee for new minions doesn't apply until restructure=True replaces the earlier rules of": kept,
         "those rules give new minions the secrets in": _written(secrets),
         "no minion matches these targets (for salt-ssh, use hosts=)": unmatched,
         "a new minion may get the keys in a different order in": _written(plan.by_key),
+        "some minions get a whole value, so their mappings added later don't merge with": _written(plan.unmerged),
+        "where Salt prints a dict method, for a grain with a value such as pop, a minion gets nothing from": indexed,
     }
 
 

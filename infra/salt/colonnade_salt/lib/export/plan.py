@@ -54,6 +54,7 @@ class Plan:
 
     - ``strategies``: how Colonnade merges each name that it doesn't replace whole.
     - ``excepted``: the names for which some minion overrides or removes a value from its collections.
+    - ``unmerged``: the names that merge, but that some minion replaces whole to get exactly its value.
     - ``carried``: the files that keep the collections of an earlier export.
     - ``kept_rules``: the other collections that keep the rule of an earlier export.
     - ``by_key``: the names that are split into variants key by key.
@@ -63,9 +64,11 @@ class Plan:
         self.collections, self.own = {}, {minion: {} for minion in estate.pillars}
         self.master, self.strategy, self.of_master = master, strategy, rules.for_master(master)
         self._estate, self._limits, self._names = estate, limits or Limits(), names or Names()
-        self.strategies, self.of_file = {}, {}
+        self.strategies, self.of_file, self.unmerged = {}, {}, set()
         self.excepted, self.carried, self.kept_rules, self.by_key = set(), set(), set(), set()
         self._joined = {minion: [] for minion in estate.pillars}
+        # Minion -> name -> the placeholders that put its keys in order.
+        self._orders = {minion: {} for minion in estate.pillars}
 
     def add_layers(self, layers, is_top_proved=True):
         """Make the collections of the files, and complete each minion's pillar. A file keeps its earlier id."""
@@ -84,8 +87,9 @@ class Plan:
                 self.kept_rules.add(self._add(kept(one, self._estate, self._names)).id)
         self._fold_if_crowded()
         self.sort_memberships()
-        self._add_orders(self.complete(may_order=True))
+        self.complete(may_order=True)
         self._share_copies(layers)
+        self._add_orders()
 
     def add(self, wanted_id, name, members, rule=None):
         """Add a collection at the end of its members' memberships."""
@@ -199,19 +203,16 @@ class Plan:
                 found[:] = [into if other is one else other for other in found]
 
     def complete(self, may_order=False):
-        """Give each minion what its collections lack. Returns the minions by pillar name and keys to reorder."""
+        """Give each minion what its collections lack."""
         for one in self.collections.values():
             for name, value in one.pillars.items():
                 self._merge_deep(name, value)
             for name in sorted(one.untouched):
                 outline = self._names.pillars[one.id][name].outline
                 self._merge_deep(name, {} if outline is None else outline)
-        orders = {}
         for minion, pillar in self._estate.pillars.items():
             for name, text in pillar.items():
-                if keys := self._complete(minion, name, text, may_order):
-                    orders.setdefault((name, text_of(keys)), []).append(minion)
-        return orders
+                self._complete(minion, name, text, may_order)
 
     def _merge_deep(self, name, value):
         kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[self.strategy]
@@ -220,36 +221,48 @@ class Plan:
 
     def _complete(self, minion, name, text, may_order):
         strategy, own = self.strategies.get(name, "whole"), self.own[minion]
-        values = [one.pillars[name] for one in self._joined[minion] if name in one.pillars]
-        grains = self._estate.grains[minion]
-        given = filled(merge_all(values, strategy), minion, grains)
+        values = self._values_of(minion, name)
+        given = filled(merge_all(values, strategy), minion, self._estate.grains[minion])
         if values and text_of(given) == text:
-            return None
+            return
         wanted = json.loads(text)
         rest = difference(given, wanted, strategy)
         if strategy != "whole" and name not in self._limits.without_exceptions:
             plain, rest = rest, with_removals(rest, given, wanted)
             self.excepted.update([name] * (rest != plain))
         added = [] if rest == {} and is_mapping(given) and strategy != "whole" else [rest]
-        result = filled(merge_all(values + added, strategy), minion, grains)
-        # A merge cannot move a key, but an earlier collection can hold its place.
-        keys = keys_to_order(result, wanted) if may_order and self._has_room([minion]) else None
-        if keys:
-            result = filled(merge_all([keys, *values, *added], strategy), minion, grains)
-        if text_of(result) == text:
+        keys = self._find_order(minion, name, values + added, strategy, may_order)
+        if keys is not None:
             own.update({name: rest} if added else {})
-            return keys
+            self._orders[minion][name] = keys
+            return
         own[name] = wanted
         if strategy != "whole":
             own.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
-        return None
+            self.unmerged.add(name)
+
+    def _values_of(self, minion: str, name: str) -> list:
+        return [one.pillars[name] for one in self._joined[minion] if name in one.pillars]
+
+    def _find_order(self, minion: str, name: str, values: list, strategy: str, may_order: bool = True) -> dict | None:
+        """The placeholders, if any, after which the values merge into exactly the minion's. None if they never do."""
+        text, grains = self._estate.pillars[minion][name], self._estate.grains[minion]
+        result = filled(merge_all(values, strategy), minion, grains)
+        # A merge cannot move a key, but an earlier collection can hold its place.
+        keys = keys_to_order(result, json.loads(text)) if may_order and self._has_room([minion]) else None
+        if keys:
+            result = filled(merge_all([keys, *values], strategy), minion, grains)
+        return (keys or {}) if text_of(result) == text else None
 
     def _has_room(self, minions):
         return all(len(self._joined[minion]) < MAX_COLLECTIONS for minion in minions)
 
-    def _add_orders(self, orders):
-        """Only a collection with a rule can come before those of the files."""
-        groups = {}
+    def _add_orders(self):
+        """Only a collection with a rule can come before those of the files. No new host inherits its placeholders."""
+        orders, groups = {}, {}
+        for minion, found in self._orders.items():
+            for name, keys in (pair for pair in found.items() if pair[1]):
+                orders.setdefault((name, text_of(keys)), []).append(minion)
         for (name, keys), minions in orders.items():
             for at in range(0, len(minions), rules.MOST_LISTED):
                 groups.setdefault(tuple(minions[at : at + rules.MOST_LISTED]), {})[name] = json.loads(keys)
@@ -285,6 +298,13 @@ class Plan:
         value, gaps = self.generalise(name, [(minion, text_of(self.own[minion][name])) for minion in minions])
         if gaps and (self.strategy == "whole" or not any(leaves(value, ()))):
             return
+        # A host that joins by name has no values of its own to replace the placeholders.
+        value = without_placeholders(value, set(gaps))
+        rests = {one: difference(filled(value, one), self.own[one][name]) for one in minions if gaps}
+        merged = {one: [*self._values_of(one, name), value, rest] for one, rest in rests.items()}
+        orders = {one: self._find_order(one, name, values, self.strategy) for one, values in merged.items()}
+        if None in orders.values():
+            return
         if minions not in made:
             new_id = self._names.of_group(f"{self.master}.same.{slug(name)}", minions)
             made[minions] = self.add(new_id, f"Same for {', '.join(map(host_of, minions))}", minions)
@@ -294,10 +314,11 @@ class Plan:
             pillars.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
         for minion in minions:
             own = self.own[minion]
-            rest = own.pop(name)
+            del own[name]
             if gaps:
                 self._merge_deep(name, value)
-                own[name] = difference(filled(value, minion), rest)
+                own[name] = rests[minion]
+                self._orders[minion][name] = orders[minion]
             if is_whole:
                 del own[MERGE_OPTIONS][write_key(name)]
             if own.get(MERGE_OPTIONS) == {}:

@@ -5,17 +5,21 @@ A template may import others in any branch, so the cases are found again until n
 """
 
 import contextlib
+import itertools
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from .cases import DIGITS, find_cases, set_grain
-from .dimensions import ID
-from .facts import with_references
+from .dimensions import ID, label_of_grain
+from .facts import filled, with_references
 from .rules import grain_at
 from .unproved import TemplateFails, Unproved
 from .values import all_keys, leaves, text_of
 
+# How Python prints a method.
+METHOD = "<built-in method "
+_METHODS = [name for name in dir(dict) if not name.startswith("_")]
 _MARKS = ("7319", "40862")
 _KEYWORDS = "true false yes no on off null .inf -.inf +.inf .nan"
 _NUMBER = re.compile(r"[-+]?(0[bx][\da-f_]*|[\d_:]*\.?[\d_]*(e[-+]?\d+)?)", re.I)
@@ -44,6 +48,7 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
 
     - ``dimensions`` and ``cells``: each combination of choices with its values, which are None if the file fails.
     - ``is_lenient``: a cell also covers minions for which the file fails, as a rule treats an empty list as missing.
+    - ``prints_method``: Salt prints a dict method for some minions that the cells give nothing.
     - ``samples``: pairs of a name and a value with marks instead of references, in which to look for secrets.
     """
     uses = {}
@@ -64,12 +69,47 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
     working = {choices: [one for one in some if one is not None] for choices, some in cells.items()}
     if any(one != some[0] for some in working.values() for one in some):
         raise Unproved("tells a missing grain from an empty one")
+    prints_method = False
+    for grains, path in _with_methods(cases, uses, survey):
+        choices = tuple(one.choice_of(grains["id"], grains) for one in dimensions)
+        values = None
+        with contextlib.suppress(TemplateFails):
+            values = render(grains, ID in uses and uses[ID].is_matched)
+        if not working[choices] and METHOD in repr(values):
+            prints_method = True
+        elif values not in [one and _filled(one, grains) for one in cells[choices]]:
+            raise Unproved(f"may find a dict method with {label_of_grain(path)}: use .get()", *uses[path].place)
     return {
         "dimensions": dimensions,
         "cells": [(choices, some[0] if some else None) for choices, some in working.items()],
+        "prints_method": prints_method,
         "is_lenient": any(some and some != cells[choices] for choices, some in working.items()),
         "samples": sorted(samples),
     }
+
+
+def _with_methods(cases: list[dict], uses: dict, survey: dict) -> Iterator[tuple[dict, tuple]]:
+    """Vary the cases with names such as ``pop``, which Jinja finds in any mapping. Yields grains and a varied path."""
+    paths = [path for path, use in uses.items() if use.is_index and ":".join(path) not in survey["always"]]
+    seen = set()
+    for grains in cases:
+        options = []
+        for path in paths:
+            value, use = grain_at(grains, path), uses[path]
+            # Only a glob can tell these names apart.
+            names = [name for name in _METHODS if name not in use.values][: None if use.items else 1]
+            options.append([None, *names * (isinstance(value, str) and value not in use.values)])
+        for names in filter(any, itertools.product(*options)):
+            varied, changes = dict(grains), [pair for pair in zip(paths, names, strict=True) if pair[1]]
+            for path, name in changes:
+                set_grain(varied, path, name)
+            if (key := repr([grain_at(varied, path) for path in uses])) not in seen:
+                seen.add(key)
+                yield varied, changes[0][0]
+
+
+def _filled(values: dict[str, str], grains: dict) -> dict[str, str]:
+    return {name: text_of(filled(json.loads(text), grains["id"], grains)) for name, text in values.items()}
 
 
 def _values_of(render: Callable, uses: dict, survey: dict, grains: dict, samples: set) -> dict[str, str] | None:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from ..outline import NoOutline, write_key
 from .cases import MADE_UP_ID
 from .compiler import Compiler, Given, tagged
-from .proof import prove
+from .proof import METHOD, prove
 from .reader import Reader, reading
 from .unproved import TemplateFails, Unproved
 from .values import differing, merge_all, text_of
@@ -89,14 +89,20 @@ class Proving:
         """Render the top file like an SLS, with each file as a name and the targets that list it as its value."""
         listing, targets = [], {}
         for compiler in compilers:
-            top, errors = compiler.get_top()
+            try:
+                top, errors = compiler.get_top()
+            except TemplateFails:
+                if compilers[1:] or self._reader.has_several_files:
+                    # Salt would still follow the other top files.
+                    raise Unproved(_FAILS) from None
+                raise
             if errors:
                 raise Unproved(_FAILS)
             if any(not isinstance(text, str) for body in top.values() for text in body):
                 # Salt matches no minion with such a target, but a rule would.
                 raise Unproved("has a target that YAML doesn't read as text")
             listing += [((env, str(text), kind), files) for _, (env, text, kind), _, files in compiler.listed(top)]
-        self._listings += [listing] * (listing not in self._listings)
+        self._listings += [listing] * (listing not in self._listings and METHOD not in repr(listing))
         for target, files in listing:
             for file in files:
                 targets.setdefault(text_of(file), []).append(target)

@@ -27,6 +27,11 @@ class Reader:
         """Every file that was read."""
         return {*self._programs, *(one.path for templates in self._programs.values() for one in templates)}
 
+    @property
+    def has_several_files(self) -> bool:
+        """Whether Salt has rendered more than one SLS or top file, not counting their imports."""
+        return len(self._programs) > 1
+
     def enter(self, path: str) -> None:
         self.path = path
         self._programs.setdefault(path, [])

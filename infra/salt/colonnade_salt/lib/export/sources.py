@@ -25,6 +25,8 @@ class Tree:
     decrypted_by: list[str]
     # Distinguishes its files from those of an earlier tree for the same environment.
     tag: str = ""
+    # The position of its entry in ext_pillar. Salt merges the checkouts of one entry with each other first.
+    entry: int | None = None
 
 
 class Sources:
@@ -50,11 +52,16 @@ class Sources:
             )
 
     @property
+    def is_dynamic(self) -> bool:
+        """Whether a source serves any environment. A minion without a pillarenv then gets that of its saltenv."""
+        return _DYNAMIC in self.environments
+
+    @property
     def has_several_environments(self) -> bool:
-        return len(self.environments) > 1 or _DYNAMIC in self.environments
+        return len(self.environments) > 1 or self.is_dynamic
 
     def has_environment(self, name: str) -> bool:
-        return name in self.environments or _DYNAMIC in self.environments
+        return name in self.environments or self.is_dynamic
 
     def place(self, minion: dict) -> dict:
         """The minion with the ``pillarenv`` that the master uses for it, and its ``trees``."""
@@ -107,7 +114,7 @@ class Sources:
             return [name for name, _ in self._entries[start:] if name in _DECRYPTING]
 
         trees = [
-            Tree(roots, True, decrypting(at))
+            Tree(roots, True, decrypting(at), entry=at)
             for at, (name, remotes) in enumerate(self._entries)
             if name == "git"
             for roots in _check_out({**self._opts, "saltenv": saltenv, "pillarenv": pillarenv}, remotes)

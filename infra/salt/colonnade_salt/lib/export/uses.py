@@ -43,6 +43,8 @@ class Use:
     is_ordered: bool = False
     is_integer: bool = False
     is_printed: bool = False
+    # It indexes a mapping with brackets, which also find the mapping's methods.
+    is_index: bool = False
     # Salt's own matcher tests it, and that doesn't read the grain ``id``.
     is_matched: bool = False
 
@@ -146,7 +148,9 @@ class _Program:
             return False
         if not (self._grain(key) and (values := self._literals(mapping, (nodes.Dict,)))):
             return False
-        self._use(key).values += values
+        use = self._use(key)
+        use.values += values
+        use.is_index |= isinstance(node, nodes.Getitem)
         for child in (mapping, *rest):
             self._visit(child)
         return True

@@ -1,9 +1,11 @@
-"""Takes the rule from each file whose secrets or references a new minion must not get."""
+"""Takes the rule from each file whose secrets, references or collections a new minion must not get."""
 
 import re
 from collections.abc import Iterable
 
+from .crowding import doubt_crowding
 from .doubts import doubt_includes, doubt_secrets
+from .estate import Estate
 from .facts import grains_used
 from .layers import Layer
 from .plan import Plan
@@ -14,7 +16,7 @@ _CONTROLS_SALT = re.compile(
 )
 
 
-def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar]) -> bool:
+def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar], estate: Estate) -> bool:
     """Only a plan shows what is secret. Returns whether any file has changed, in which case the plan is outdated."""
     by_collection = {}
     for pillar in pillars:
@@ -33,6 +35,7 @@ def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable
             layer.distrust("prints a grain in a pillar that controls Salt")
         elif layer.rule:
             doubt_secrets(layer, {pillar.name for pillar in found if pillar.reasons}, layers, top_proof)
+    doubt_crowding(layers, plan, estate)
     doubt_includes(layers)
     return before != [(layer.doubt, layer.divisions is None) for layer in layers]
 

@@ -1,5 +1,6 @@
 """A process that renders with Salt: the pillars of some minions, or the proofs of some files."""
 
+import functools
 import itertools
 import json
 import os
@@ -50,15 +51,18 @@ def work(order):
 
 
 def _render(opts, minion, order):
-    result, pillar = {"targets": [], "files": [], "notes": []}, {}
-    how = opts["pillar_source_merging_strategy"], opts["renderer"], opts["pillar_merge_lists"]
+    def merged(below: dict, above: dict) -> dict:
+        how = opts["pillar_source_merging_strategy"], opts["renderer"], opts["pillar_merge_lists"]
+        return salt.utils.dictupdate.merge(below, above, *how)
+
+    result, by_entry = {"targets": [], "files": [], "notes": []}, {}
     try:
         for tree in minion["trees"]:
             compiler = Compiler(opts, {**minion["grains"], "id": minion["id"]}, minion, tree, order)
             if errors := compiler.compile_pillar().get("_errors"):
                 return {"error": str(errors[0]).splitlines()[0]}
-            pillar = salt.utils.dictupdate.merge(pillar, compiler.of_files, *how)
-            result["pillar"] = compiler.texts(pillar)
+            by_entry[tree["entry"]] = merged(by_entry.get(tree["entry"], {}), compiler.of_files)
+            result["pillar"] = compiler.texts(functools.reduce(merged, by_entry.values(), {}))
             result["targets"] += compiler.targets
             result["files"] += _render_files(compiler)
             result["notes"].append(compiler.notes())
