@@ -14,7 +14,8 @@ const owned = new AsyncDisposableStack();
 after(() => owned.disposeAsync());
 const path = `${owned.use(await tempDir('rights')).path}/estate.sqlite`;
 const store = owned.use(await openSqliteStore({ path }));
-const unused = { checkSyntax: async () => {}, onWritten() {}, onUnsettled() {} };
+const lifecycle = { async beforeDeletion() {} };
+const unused = { lifecycle, checkSyntax: async () => {}, onWritten() {}, onUnsettled() {} };
 const estate = createEstate({
   ...(unused as unknown as Parameters<typeof createEstate>[0]),
   store,
