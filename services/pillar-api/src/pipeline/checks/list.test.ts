@@ -43,6 +43,7 @@ const given = {
   references: createReferenceCache(store),
   newCall: () => startCall(60_000),
   checkSyntax: async () => {},
+  listSignInRoles: () => [],
   createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
   onWritten() {},
 };
