@@ -142,6 +142,14 @@ class Rules(unittest.TestCase):
         for one, other in ((0, 2), (3, 4), (0, 6), (4, 5), (9, 10), (8, 9), (14, 16)):
             self.assertTrue(excludes(found[one], found[other], lambda field: "roles" not in field), (one, other))
 
+    def test_ranges_exclude_each_other_only_if_they_do_not_overlap(self):
+        def cpus(op, **value):
+            return {"field": rules.GRAINS + "num_cpus", "op": op, **value}
+
+        pairs = [(cpus("ge", value=4), cpus("lt", value=end)) for end in (4, 5)]
+        pairs += [(cpus("absent"), cpus("lt", value=4)), (cpus("absent"), cpus("absent"))]
+        self.assertEqual([excludes(*pair, lambda field: True) for pair in pairs], [True, False, True, False])
+
     def test_a_bracket_in_a_stored_glob_is_literal(self):
         rule = {"field": "minion_id", "op": "glob", "pattern": "[ab]*"}
         self.assertEqual([rules.holds(rule, minion, {}) for minion in ("a1", "[ab]1")], [False, True])
