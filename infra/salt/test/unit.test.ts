@@ -24,6 +24,7 @@ const runs = [
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
       ...[
+        'test_arguments',
         'test_export',
         'test_inventory',
         'test_output',

@@ -2,6 +2,8 @@
 
 import difflib
 import inspect
+import pathlib
+import sys
 from collections.abc import Callable
 
 
@@ -24,8 +26,11 @@ def checking_arguments(refuse: Callable[[str], dict]) -> Callable:
 
         # With functools.wraps, Salt would find the original signature.
         checked.__module__, checked.__name__, checked.__doc__ = runner.__module__, runner.__name__, runner.__doc__
-        others = inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD)
-        checked.__signature__ = signature.replace(parameters=[*signature.parameters.values(), others])
+        parameters = list(signature.parameters.values())
+        # Only salt-run has an exit code. salt-api drops fields such as `tgt`, unless a runner takes any keyword.
+        if pathlib.Path(sys.argv[0]).name == "salt-run":
+            parameters.append(inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD))
+        checked.__signature__ = signature.replace(parameters=parameters)
         return checked
 
     return decorate

@@ -183,6 +183,8 @@ def _lib_arguments(__name__):
 
     import difflib
     import inspect
+    import pathlib
+    import sys
     from collections.abc import Callable
 
     def checking_arguments(refuse: Callable[[str], dict]) -> Callable:
@@ -204,8 +206,11 @@ def _lib_arguments(__name__):
 
             # With functools.wraps, Salt would find the original signature.
             checked.__module__, checked.__name__, checked.__doc__ = runner.__module__, runner.__name__, runner.__doc__
-            others = inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD)
-            checked.__signature__ = signature.replace(parameters=[*signature.parameters.values(), others])
+            parameters = list(signature.parameters.values())
+            # Only salt-run has an exit code. salt-api drops fields such as `tgt`, unless a runner takes any keyword.
+            if pathlib.Path(sys.argv[0]).name == "salt-run":
+                parameters.append(inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD))
+            checked.__signature__ = signature.replace(parameters=parameters)
             return checked
 
         return decorate
