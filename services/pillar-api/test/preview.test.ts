@@ -125,9 +125,24 @@ describe("a preview's request to a merger", () => {
       assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
       return plain(answer).warnings;
     };
-    const recipes = [{ type: 'password' }, { type: 'password', per: 'minion' }];
-    const outline = [{ '!secret': SECRET }, ...recipes.map((one) => ({ '!generate': one }))];
+    await sendPlain(
+      world.admin,
+      'PUT',
+      '/masters/m1/minions/other',
+      { collections: [] },
+      { 'if-none-match': '*' },
+    );
+    const outline = {
+      given: { '!secret': SECRET },
+      shared: { '!generate': { type: 'password' } },
+      own: { '!generate': { type: 'password', per: 'minion' } },
+      copy: { '!secret-ref': 'fields:given' },
+      copyOfOwn: { '!secret-ref': 'fields:own' },
+      copyOfShared: { '!secret-ref': 'fields:shared' },
+    };
     assert.equal(await warningsOf(set('fields', { outline }), set('sealed', { value: SECRET })), undefined);
+    const broken = String(await warningsOf(set('app', { outline: { '!ref': 'nowhere' } })));
+    assert.match(broken, /^saving this would be refused: this would break references: .*m1\/other/u);
     const grain = set('site', { outline: { '!ref': 'colonnade:grains' } });
     assert.match(String(await warningsOf(grain)), /^saving this would be refused: site: name one grain/u);
   });
