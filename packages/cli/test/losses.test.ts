@@ -157,7 +157,10 @@ test('minion add --like copies memberships in their order, and says what it cann
     `PUT ${NEW} {"collections":["linux","shop","mine"]}`,
   ]);
   const tried = await run('--like web-1 --dry-run', known);
-  assert.deepEqual([tried.thrown, tried.changes], [undefined, []]);
+  assert.deepEqual(
+    [tried.thrown, tried.changes],
+    [undefined, [`PUT ${NEW}?dry_run=true {"collections":["linux","shop","mine"]}`]],
+  );
   assert.match(String((await run('--yes')).thrown), /--collection or --like/u);
 });
 
