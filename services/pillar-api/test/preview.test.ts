@@ -121,7 +121,11 @@ describe("a preview's request to a merger", () => {
 
   test('a preview says why its changes could not be saved', async () => {
     const warningsOf = async (...changes: object[]) => {
-      const answer = await preview({ changes });
+      // On a busy machine, a preview may give up on the checks.
+      const answer = await waitFor('the checks to finish', async () => {
+        const one = await preview({ changes });
+        return String(plain(one).warnings).includes('did not finish') ? undefined : one;
+      });
       assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
       return plain(answer).warnings;
     };
