@@ -57,6 +57,8 @@ const FIRST: Step[] = [
 ];
 /** These overflow the list of effects. They come last, because they would slow down every later step. */
 const LAST: Step[] = [
+  // If it only became protected in the last step, its whole pillar would be listed instead.
+  { host: 'shop-1', collections: ['prod'] },
   { scope: 'base', name: 'big', shape: 'mapping' },
   { scope: 'bulk', name: 'big', shape: 'huge' },
   { scope: 'bulk', name: 'zone', shape: 'text' },
@@ -102,6 +104,11 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     const command = editFiles(folder, step, `w${i}w`);
     if (command === undefined) continue;
     const markdown = await run(['plan', folder, '--format', 'markdown'], [0, 7]);
+    assert.doesNotMatch(
+      markdown,
+      /not all shown(?! \(\d+ pillar)/u,
+      'a plan counts the pillars that it omits',
+    );
     const { id } = JSON.parse(await run([...command, '--propose', '--reason', `Step ${i}`, '--json'], [9]));
     const reviews = {
       CLI: readText(await run(['proposal', 'get', id], [0], lead)),

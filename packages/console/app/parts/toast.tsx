@@ -16,9 +16,12 @@ const message = signal<Message | undefined>(undefined);
 
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
 export function announce(text: string, undo?: Message['undo']): void {
-  const warnings = takeWarnings().map((warning) => `Warning: ${warning}.`);
-  message.value = { text: [text, ...warnings].join(' '), undo };
+  message.value = { text: withWarnings(text), undo };
   refresh();
+}
+
+function withWarnings(text: string): string {
+  return [text, ...takeWarnings().map((warning) => `Warning: ${warning}.`)].join(' ');
 }
 
 /**
@@ -33,7 +36,7 @@ export function announceProposed(ids: readonly string[], saved: number | string 
       ? { href: linkTo(['proposals', ...ids]), text: 'Open the proposal' }
       : { href: linkTo(['proposals']), text: 'Open the proposals' };
   message.value = {
-    text: `${formatCount(ids.length, 'change')} proposed, not saved. ${others}`.trim(),
+    text: withWarnings(`${formatCount(ids.length, 'change')} proposed, not saved. ${others}`.trim()),
     link,
   };
   refresh();

@@ -83,8 +83,9 @@ export async function compareMinions(
     onWarnings: showsEffects ? (found) => warnings.push(...found) : undefined,
   });
   // A comparison that looks only for schema violations may come across broken references, too.
-  const broken = showsEffects || firstBroken ? effects.broken : [];
-  return { effects: { ...effects, broken }, coverageOf, warnings, clock, dependencies };
+  // Don't copy the effects that are shown, because `countOmittedNames` knows them by identity.
+  const found = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
+  return { effects: found, coverageOf, warnings, clock, dependencies };
 }
 
 async function touchesReferences({ store, references }: EffectParts, mutations: readonly Mutation[]) {
