@@ -5,7 +5,7 @@ import type { Value } from '@colonnade/value';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 
 type Kind = 'text' | 'a number' | 'other';
-export type RuleOf = { id: string; conditions: readonly RuleCondition[] };
+type RuleOf = { id: string; conditions: readonly RuleCondition[] };
 
 /**
  * Warns about fields that no inventory has, and about text that is compared with a number. It stops reading inventories
