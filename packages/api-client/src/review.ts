@@ -18,7 +18,7 @@ import { outlineOf } from '@colonnade/value/outline';
 type RemarkRow = { kind: 'remark'; sign: '!' | '-' | '*' | ''; text: string };
 /** A changed record. `sides` holds its values as outlines. */
 export type RecordRow = { kind: 'record'; change: Change; sides: Sides };
-/** What some minions would get at a path. A row without `sides` is a fault, which `remark` describes. */
+/** The change to one path, for some minions. A row without `sides` is a fault, which `remark` describes. */
 export type EffectRow = {
   kind: 'effect';
   path: string;

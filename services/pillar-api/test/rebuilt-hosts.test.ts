@@ -1,4 +1,4 @@
-// What a host gets when it arrives: never the values of a deleted predecessor, and its proposal even if it boots early.
+// A new host never gets the values of a deleted predecessor, and keeps its proposal even if it boots early.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { BULK_MEDIA_TYPES, estateGenerate, estateRegisterMinion, startCall } from '@colonnade/contracts';

@@ -10,7 +10,7 @@ import type { EstateChange } from './read-change.ts';
 
 /** A written mapping. `before` is undefined unless the same place had a mapping. */
 type Written = { before: ValueObject | undefined; hasNewRemoval: boolean };
-/** What the mappings of some scopes hide of one pillar. `cause` is the first written pillar among them all. */
+/** The parts of one pillar that overriding mappings hide. `cause` is the first written pillar involved. */
 type Hiding = { cause: PillarRecord; winners: Set<PillarRecord>; keys: Set<string>; hasRemoval: boolean };
 
 const KEYS_NAMED = 5;

@@ -1,4 +1,4 @@
-// What follows a commit. The change is already stored, so nothing here may fail the request.
+// The steps after a commit. The change is already stored, so nothing here may fail the request.
 import { AUDIT_AUTHOR, AUDIT_PROPOSAL } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { noteChange, notePillar, noteRecord } from '../estate/audit-changes.ts';

@@ -9,7 +9,7 @@ import { keyOf } from '../minions/reach.ts';
 
 type Store = Estate['store'];
 
-/** What has been read already. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
+/** Records that have already been read. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
 type Read = Pick<Change, 'known'> & {
   pillars?: ReadonlyMap<string, PillarRecord | undefined>;
   minions?: ReadonlyMap<string, MinionChange> | undefined;

@@ -10,7 +10,7 @@ import type { Schemas } from '../../schemas/schemas.ts';
 /** One entry of list.ts. It applies at every door, unless doors.ts makes an exception. */
 export type Check = {
   name: string;
-  /** What the check looks for, as the manual should name it. */
+  /** The manual's name for the problem that the check finds. */
   finds: string;
   /**
    * Checks of `records` run first, and see an import or an apply a few records at a time, so they must be cheap. Checks
