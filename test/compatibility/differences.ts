@@ -91,6 +91,7 @@ export const DIFFERENCES: readonly Difference[] = [
         name: 'plans predict what changes',
         error: /colonnade:collections/u,
       },
+      { file: PIPELINE, name: 'random changes by random roles', error: /\+ +'colonnade:collections':/u },
     ],
   },
   {

@@ -16,8 +16,12 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
     // The tests inside report for themselves.
     if (error && 'failureType' in error && error.failureType === 'subtestsFailed') continue;
     if (data.details.type === 'suite' && !error && !data.skip) continue;
-    const cause = error?.cause ?? error;
-    const text = cause instanceof Error ? cause.stack : inspect(cause);
-    yield `${JSON.stringify({ name, skip: data.skip, error: error && text })}\n`;
+    yield `${JSON.stringify({ name, skip: data.skip, error: error && describe(error.cause ?? error) })}\n`;
   }
+}
+
+/** Includes the causes, because a property test wraps the assertion that failed. */
+function describe(thrown: unknown): string {
+  if (!(thrown instanceof Error)) return inspect(thrown);
+  return thrown.cause === undefined ? `${thrown.stack}` : `${thrown.stack}\n${describe(thrown.cause)}`;
 }
