@@ -44,6 +44,7 @@ const LIMIT = { limitMs: 120_000, everyMs: 200 };
 export type PlaneOptions = {
   count?: number;
   graceSeconds?: number;
+  bindToNode?: boolean;
   /** Configures the issuer with an AuthenticationConfiguration instead of flags. */
   reload?: boolean;
   /**

@@ -1,9 +1,14 @@
 // A stand-in for kube-apiserver as a static pod. It takes the same flags and starts much faster. `/loaded-ca` returns
 // the contents of `--oidc-ca-file` as read at startup. Every other path returns "ok".
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+
+/** Written by `TestNode.crashUnder`. */
+const FATAL_CA = '/etc/kubernetes/fatal-ca.crt';
+/** The real server runs for a moment before it loads the CA. */
+const CRASH_AFTER_MS = 300;
 
 const { values: flags } = parseArgs({ strict: false });
 const readFlagFile = (flag: string): Buffer => readFileSync(String(flags[flag]));
@@ -13,6 +18,11 @@ const tls = { cert: readFlagFile('tls-cert-file'), key: readFlagFile('tls-privat
 
 // tls-rotator finds the process by this name.
 process.title = 'kube-apiserver';
-createServer(tls, (request, response) => response.end(request.url === '/loaded-ca' ? loadedCa : 'ok')).listen(
-  Number(flags['secure-port']),
-);
+if (existsSync(FATAL_CA) && loadedCa.includes(readFileSync(FATAL_CA, 'utf8').trim())) {
+  console.error('Error: invalid authentication configuration: this CA is fatal');
+  setTimeout(() => process.exit(1), CRASH_AFTER_MS);
+} else {
+  createServer(tls, (request, response) =>
+    response.end(request.url === '/loaded-ca' ? loadedCa : 'ok'),
+  ).listen(Number(flags['secure-port']), String(flags['bind-address']));
+}

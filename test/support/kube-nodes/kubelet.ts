@@ -1,25 +1,26 @@
 // A stand-in for the kubelet that runs only static pods: `node kubelet.ts MANIFESTS STATE_FOLDER`.
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { mkdirSync, openSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
+import { existsSync, openSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod, WantedPods } from './static-pods.ts';
 
-/** The parts of a pod manifest that this stand-in uses. */
-type Pod = {
-  metadata: { name: string };
-  spec: { terminationGracePeriodSeconds?: number; containers: readonly { command: readonly string[] }[] };
-};
-type Running = { pid: number; started: string; hash: string; graceMs: number; stopping: boolean };
+type Running = { pid: number; started: string; uid: string; graceMs: number; stopping: boolean };
 
 const [manifests = '', state = ''] = process.argv.slice(2);
-const SCAN_MS = 500;
-const RESTART_MS = 1000;
+const TICK_MS = 250;
 const stateFile = path.join(state, 'running.json');
-mkdirSync(state, { recursive: true });
 
 /** Containers outlive the kubelet, so take over those that an earlier one started. */
 const running = new Map<string, Running>(readState());
-const earliest = new Map<string, number>();
+const wanted = new WantedPods();
+/** The latest crash of each pod, by UID. It outlasts the manifest, but not the kubelet. */
+const crashes = new Map<string, { atMs: number; waitMs: number }>();
+let scannedAtMs = Number.NEGATIVE_INFINITY;
+
+/** Converts the time since `atMs` to the time that a real kubelet would have waited. */
+function since(atMs: number): number {
+  return (performance.now() - atMs) * Number(readFileSync(path.join(state, 'speed'), 'utf8'));
+}
 
 function readState(): [string, Running][] {
   try {
@@ -29,20 +30,41 @@ function readState(): [string, Running][] {
   }
 }
 
-/** Reads every manifest whose name does not start with a dot, whatever its extension, even `.bak`. */
-function wanted(): Map<string, { pod: Pod; hash: string }> {
-  const found = new Map<string, { pod: Pod; hash: string }>();
-  for (const entry of readdirSync(manifests, { withFileTypes: true })) {
-    if (entry.name.startsWith('.') || !entry.isFile()) continue;
-    try {
-      const text = readFileSync(path.join(manifests, entry.name), 'utf8');
-      const pod = JSON.parse(text) as Pod;
-      found.set(pod.metadata.name, { pod, hash: createHash('sha256').update(text).digest('hex') });
-    } catch (error) {
-      console.error(`${entry.name}: ${String(error)}`);
-    }
+/** Any file whose name does not start with a dot is a manifest, whatever its extension. */
+function readManifest(file: string): StaticPod | undefined {
+  if (file.startsWith('.')) return undefined;
+  try {
+    return parseStaticPod(file, readFileSync(path.join(manifests, file), 'utf8'));
+  } catch (error) {
+    console.error(`${file}: ${String(error)}`);
+    return undefined;
   }
-  return found;
+}
+
+function noticeChange(file: string): void {
+  if (!existsSync(path.join(manifests, file))) wanted.removed(file);
+  else {
+    const found = readManifest(file);
+    if (found !== undefined) wanted.written(found);
+  }
+}
+
+function scanIfDue(): void {
+  if (since(scannedAtMs) < SCAN_MS) return;
+  scannedAtMs = performance.now();
+  wanted.scanned(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
+}
+
+function backOff(name: string, uid: string): void {
+  const last = crashes.get(uid);
+  const waitMs = nextBackOffMs(last && { waitMs: last.waitMs, agoMs: since(last.atMs) });
+  crashes.set(uid, { atMs: performance.now(), waitMs });
+  console.error(`${name}: back-off ${waitMs / 1000}s`);
+}
+
+function isBackingOff(uid: string): boolean {
+  const last = crashes.get(uid);
+  return last !== undefined && since(last.atMs) < last.waitMs;
 }
 
 /** Returns a process's start time, because its pid alone may have been reused. */
@@ -55,17 +77,16 @@ function startOf(pid: number): string | undefined {
   }
 }
 
-function start(name: string, pod: Pod, hash: string): void {
+function start(name: string, { file, pod, uid }: StaticPod): void {
   const [command = '', ...args] = pod.spec.containers[0]?.command ?? [];
   const log = openSync(path.join(state, `${name}.log`), 'a');
   const child: ChildProcess = spawn(command, args, { detached: true, stdio: ['ignore', log, log] });
   child.on('error', (error) => console.error(`${name}: ${error.message}`));
   child.on('exit', (code, signal) => console.error(`${name}: ended with ${code ?? signal}`));
   const pid = child.pid ?? -1;
-  console.error(`${name}: started as ${pid}`);
+  console.error(`${name}: started as ${pid} from ${file}`);
   const graceMs = (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
-  running.set(name, { pid, started: startOf(pid) ?? '', hash, graceMs, stopping: false });
-  earliest.set(name, Date.now() + RESTART_MS);
+  running.set(name, { pid, started: startOf(pid) ?? '', uid, graceMs, stopping: false });
 }
 
 function stop(name: string, one: Running): void {
@@ -85,21 +106,25 @@ function kill(one: Running, signal: NodeJS.Signals): void {
 }
 
 function sync(): void {
-  const pods = wanted();
+  scanIfDue();
   for (const [name, one] of running) {
-    if (startOf(one.pid) !== one.started) running.delete(name);
-    else if (!one.stopping && pods.get(name)?.hash !== one.hash) stop(name, one);
+    if (startOf(one.pid) !== one.started) {
+      running.delete(name);
+      if (!one.stopping) backOff(name, one.uid);
+    } else if (!one.stopping && wanted.byName.get(name)?.uid !== one.uid) stop(name, one);
   }
-  for (const [name, { pod, hash }] of pods) {
+  for (const [name, pod] of wanted.byName) {
     // Do not replace a pod that is still terminating.
-    if (running.has(name) || Date.now() < (earliest.get(name) ?? 0)) continue;
-    start(name, pod, hash);
+    if (!running.has(name) && !isBackingOff(pod.uid)) start(name, pod);
   }
   writeFileSync(stateFile, JSON.stringify([...running]));
 }
 
 // Resume stopping any pod that was terminating when the previous kubelet exited.
 for (const [name, one] of running) if (one.stopping) stop(name, one);
-watch(manifests, () => sync());
-setInterval(sync, SCAN_MS);
+watch(manifests, (_event, file) => {
+  if (file !== null) noticeChange(file);
+  sync();
+});
+setInterval(sync, TICK_MS);
 sync();

@@ -14,6 +14,8 @@ import { makeNodeFiles } from './node-files.ts';
 
 const run = promisify(execFile);
 const PORT = 6443;
+/** At this speed, the kubelet scans every half second, and backs off for 0.25 to 7.5 seconds. */
+const KUBELET_SPEED = 40;
 
 export type TestNode = {
   name: string;
@@ -28,6 +30,10 @@ export type TestNode = {
   start(): Promise<void>;
   /** Runs a command on the node, bypassing sshd. */
   exec(...command: string[]): Promise<string>;
+  /** Makes the stand-in API server exit at startup while its CA file holds this certificate. Undefined ends that. */
+  crashUnder(ca: string | undefined): Promise<void>;
+  /** Sets how many times faster than a real kubelet this one scans and backs off. Undefined restores the default. */
+  setKubeletSpeed(speed?: number): Promise<void>;
 };
 
 export type TestNodes = AsyncDisposable & {
@@ -50,6 +56,8 @@ export type NodesOptions = {
   /** Files to create under /etc/kubernetes/pki on every node. */
   pki?: Readonly<Record<string, string>> | ((given: string) => Readonly<Record<string, string>>);
   graceSeconds?: number;
+  /** Whether each API server listens only on its node's address, and so not on loopback. */
+  bindToNode?: boolean;
   /** Whether to use `api-server.ts` as the static pod. It answers probes but serves no Kubernetes API. */
   standIn?: boolean;
   /** The node's init: a plain script with cron, or systemd (see `skipWithoutSystemd`). */
@@ -65,6 +73,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     count = 3,
     graceSeconds = 2,
     standIn = false,
+    bindToNode = false,
     init = 'plain',
     pki = {},
     flags = () => [],
@@ -85,7 +94,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     const address = network.address(number);
     const more = typeof pki === 'function' ? pki(given) : pki;
     await copyPki(dir, shared, { name: `node-${number}`, address, more });
-    const command = [...apiServer, ...apiserverFlags(address), ...flags(given)];
+    const command = [...apiServer, ...apiserverFlags(address, bindToNode), ...flags(given)];
     await writeManifest(path.join(dir, 'etc', 'kubernetes', 'manifests'), command, graceSeconds);
     const node = createNode({
       name: `node-${number}`,
@@ -96,6 +105,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
       init,
     });
     started.defer(() => node.kill());
+    await node.setKubeletSpeed();
     await node.start();
     nodes.push(node);
   }
@@ -179,6 +189,16 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
       const { stdout } = await run('nsenter', ['-t', await firstProcess(init), '-a', ...command]);
       return stdout;
     },
+    async crashUnder(ca) {
+      const file = path.join(dir, 'etc', 'kubernetes', 'fatal-ca.crt');
+      await (ca === undefined ? rm(file, { force: true }) : writeFile(file, ca));
+    },
+    async setKubeletSpeed(speed = KUBELET_SPEED) {
+      const file = path.join(dir, 'kubelet', 'speed');
+      await mkdir(path.dirname(file), { recursive: true });
+      await writeFile(`${file}.new`, String(speed));
+      await rename(`${file}.new`, file);
+    },
   };
 }
 
@@ -251,10 +271,10 @@ async function writeManifest(
   await rename(draft, path.join(folder, 'kube-apiserver.yaml'));
 }
 
-function apiserverFlags(address: string): string[] {
+function apiserverFlags(address: string, bindToNode: boolean): string[] {
   const pki = '/etc/kubernetes/pki';
   return [
-    '--bind-address=0.0.0.0',
+    `--bind-address=${bindToNode ? address : '0.0.0.0'}`,
     `--advertise-address=${address}`,
     `--secure-port=${PORT}`,
     `--tls-cert-file=${pki}/apiserver.crt`,
