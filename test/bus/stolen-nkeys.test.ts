@@ -26,7 +26,7 @@ import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /**
- * The access that docs/security/security.md promises for each user's nkey, written out by hand. Anything not listed
+ * The access that docs/reference/compromise.md promises for each user's nkey, written out by hand. Anything not listed
  * must be refused. permissions.test.ts checks the server against the computed permissions, while this file checks those
  * permissions against the promise.
  */

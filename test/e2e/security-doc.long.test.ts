@@ -4,18 +4,17 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
-const text = await readFile(path.join(checkout, 'docs', 'security', 'security.md'), 'utf8');
+const text = await readFile(path.join(checkout, 'docs', 'reference', 'compromise.md'), 'utf8');
 
-function rowsBelow(heading: string): string[][] {
-  const section = text.split(`## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
-  const lines = section.split('\n').filter((line) => line.startsWith('| '));
-  return lines.map((line) =>
+const tableRows = text
+  .split('\n')
+  .filter((line) => line.startsWith('| '))
+  .map((line) =>
     line
       .split('|')
       .slice(1, -1)
       .map((cell) => cell.trim()),
   );
-}
 
 const testFiles = await Array.fromAsync(
   glob('{services,packages,test}/**/*.test.ts', {
@@ -25,9 +24,7 @@ const testFiles = await Array.fromAsync(
 );
 
 test('every stolen part lists the tests that check what it reaches', () => {
-  const rows = rowsBelow('Impact of a compromise').filter(
-    ([, reaches = '']) => !/^(?:-+|what the attacker gets)$/u.test(reaches),
-  );
+  const rows = tableRows.filter(([, reaches = '']) => !/^(?:-+|what the attacker gets)$/u.test(reaches));
   assert.ok(rows.length > 30, String(rows.length));
   for (const [what, ...cells] of rows) {
     assert.equal(cells.length, 3, what);

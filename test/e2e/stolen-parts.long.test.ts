@@ -35,7 +35,7 @@ const SECRETS = [
 type Made = { pid: string; pillarenv: string };
 const PLAIN = 'a plain message of the day';
 
-/** Checks what docs/security/security.md says about each part of a full installation falling into the wrong hands. */
+/** Checks what docs/reference/compromise.md says about each part of a full installation falling into the wrong hands. */
 describe('an attacker with', () => {
   let stack: TestStack;
   let m1: MasterCredentials;

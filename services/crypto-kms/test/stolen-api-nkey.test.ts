@@ -48,7 +48,7 @@ import {
 
 /**
  * The limits on an attacker who has pillar-api's NATS nkey, assuming that the other services are honest. See
- * docs/security/security.md.
+ * docs/reference/compromise.md.
  */
 describe('a stolen pillar-api nkey', () => {
   let kms: PreparedKms;

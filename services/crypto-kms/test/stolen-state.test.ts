@@ -26,7 +26,7 @@ const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
 const PLAIN = 'correct horse';
 
-/** The data that a copy of the state folder exposes without its encryption key. See docs/security/security.md. */
+/** The data that a copy of the state folder exposes without its encryption key. See docs/reference/compromise.md. */
 describe('a stolen state folder without the root key and the KEK', () => {
   let kms: PreparedKms;
   let copy: string;
