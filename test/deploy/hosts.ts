@@ -11,6 +11,7 @@ import { lendPrograms } from './programs.ts';
 
 const run = promisify(execFile);
 const NAMESPACES = ['--uts', '--mount', '--ipc', '--cgroup', '--pid', '--fork', '--kill-child'];
+const HOST_INIT = path.join(import.meta.dirname, '../support/host-init.sh');
 
 export type Host = {
   address: string;
@@ -75,7 +76,7 @@ export async function startHosts(
     const restoreLink = () => network.setLink(number, 'up');
     const boot = async () => {
       await restoreLink();
-      const script = [path.join(import.meta.dirname, 'host-init.sh'), root, programs, key, ...mounts];
+      const script = [HOST_INIT, root, programs, key, ...mounts];
       const args = [
         '-c',
         inOwnCgroup(controllers),

@@ -5,6 +5,7 @@ import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embe
 /** The single list of the packages and versions that the tests install from conda-forge. */
 const ENVIRONMENTS = {
   deployTools: ['docker-compose=5.5.1', 'kustomize=5.8.1'],
+  kubelet: ['kubernetes-node=1.34.3'],
   kubectl: ['kubernetes-client=1.34.3'],
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
   mongodb7: ['mongodb=7.0.34'],

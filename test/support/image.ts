@@ -19,6 +19,8 @@ export type Container = {
 
 export type Image = AsyncDisposable & {
   root: string;
+  /** The image's WORKDIR. */
+  workdir: string;
   /**
    * Returns a command for `startChild` or `execFile` that runs a container with a read-only root, an empty temporary
    * folder and the host's network.
@@ -61,10 +63,12 @@ export async function buildImage(): Promise<Image> {
     else await runStep(line, path.join(dir, 'stage'), root);
   }
   const kept = built.move();
+  const workdir = settings.get('WORKDIR') ?? '/';
   return {
     root,
+    workdir,
     container({ command = JSON.parse(settings.get('CMD') ?? ''), user, env = {}, mounts = {} } = {}) {
-      const place = [root, user ?? settings.get('USER') ?? '0:0', settings.get('WORKDIR') ?? '/'];
+      const place = [root, user ?? settings.get('USER') ?? '0:0', workdir];
       const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
       const enter = ['--mount', 'sh', '-ec', ENTER, 'sh', ...place, ...Object.entries(mounts).flat()];
       return { command: 'unshare', args: [...enter, '--', ...variables, ...command] };

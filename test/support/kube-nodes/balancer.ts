@@ -1,10 +1,14 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
+type Address = { host: string; port: number };
 export type Balancer = AsyncDisposable & { port: number };
 
 /** Starts a local TCP load balancer that forwards each connection to the next server that accepts it. */
-export async function startBalancer(targets: readonly { host: string; port: number }[]): Promise<Balancer> {
+export async function startBalancer(
+  targets: readonly Address[],
+  listen: Address = { host: '127.0.0.1', port: 0 },
+): Promise<Balancer> {
   const open = new Set<Socket>();
   let turn = 0;
   const keep = (socket: Socket) => {
@@ -15,7 +19,7 @@ export async function startBalancer(targets: readonly { host: string; port: numb
   const attempt = (near: Socket, left: number) => {
     if (left === 0) return void near.destroy();
     turn += 1;
-    const { host, port } = targets[turn % targets.length] as { host: string; port: number };
+    const { host, port } = targets[turn % targets.length] as Address;
     const far = connect({ host, port, timeout: 3000 });
     keep(far);
     far.once('connect', () => {
@@ -33,7 +37,7 @@ export async function startBalancer(targets: readonly { host: string; port: numb
     keep(near);
     near.pause();
     attempt(near, targets.length);
-  }).listen(0, '127.0.0.1');
+  }).listen(listen);
   await once(server, 'listening');
   return {
     port: (server.address() as AddressInfo).port,

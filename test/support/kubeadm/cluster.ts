@@ -1,0 +1,85 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { runCommand } from '@colonnade/embedded/servers';
+import { type Kube, sendToKube } from '../kube.ts';
+import { startBalancer } from '../kube-nodes/balancer.ts';
+import { type Network, skipWithoutNodes, skipWithoutSystemd } from '../kube-nodes/network.ts';
+import { kubectlFor, type Shell } from '../kubectl.ts';
+import { tempDir } from '../temp.ts';
+import { waitFor } from '../wait-for.ts';
+import { buildImages } from './images.ts';
+import { type ApiServerSetup, runKubeadm } from './kubeadm.ts';
+import { bootNode, type KubeadmNode, type Site, skipWithoutCgroups } from './node.ts';
+import { installPrograms } from './programs.ts';
+
+const LIMIT = { limitMs: 300_000, everyMs: 1000 };
+
+export type KubeadmCluster = AsyncDisposable & {
+  nodes: readonly [KubeadmNode, ...KubeadmNode[]];
+  /** Sends a request through the load balancer, by default as the administrator. */
+  call: Kube['call'];
+  /** Like `call`, but goes straight to one node's API server. */
+  callOn(node: KubeadmNode): Kube['call'];
+  /** A shell on this machine, whose `kubectl` is the cluster's administrator. */
+  shell: Shell;
+  /** The private key that sshd accepts for root. */
+  sshKey: string;
+  knownHosts: string;
+};
+
+/** Returns the reason to skip tests that need kubeadm nodes, or false if they can run. */
+export async function skipWithoutKubeadm(): Promise<false | string> {
+  const withoutPrograms = () =>
+    installPrograms().then(
+      () => false as const,
+      (error: Error) => error.message,
+    );
+  return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutCgroups() || (await withoutPrograms());
+}
+
+/**
+ * Starts control plane nodes with systemd, sshd, containerd and a real kubelet, behind a load balancer at the network's
+ * gateway. They also run ordinary pods, and have Colonnade's image. There is no DNS and no kube-proxy.
+ */
+export async function startKubeadm(network: Network, count: number, setup: ApiServerSetup): Promise<KubeadmCluster> {
+  await using started = new AsyncDisposableStack();
+  const dir = started.use(await tempDir('kubeadm')).path;
+  const site = await prepareSite(dir, network);
+  const first = started.use(await bootNode(site, 1));
+  const nodes: [KubeadmNode, ...KubeadmNode[]] = [first];
+  while (nodes.length < count) nodes.push(started.use(await bootNode(site, nodes.length + 1)));
+  const endpoint = network.gateway;
+  const apiServers = nodes.map(({ address }) => ({ host: address, port: 6443 }));
+  started.use(await startBalancer(apiServers, { host: endpoint, port: 443 }));
+  for (const node of nodes) await runKubeadm(node, { ...setup, first, endpoint });
+  const [url, caFile] = [`https://${endpoint}`, first.file('/etc/kubernetes/pki/ca.crt')];
+  const callAt =
+    (server: string): Kube['call'] =>
+    (method, where, how = {}) =>
+      sendToKube(server + where, caFile, method, how);
+  const callOn = ({ address }: KubeadmNode) => callAt(`https://${address}:6443`);
+  for (const node of nodes) await untilRegistered(node, callOn(node));
+  const shell = await kubectlFor({ url, ca: await readFile(caFile, 'utf8'), dir });
+  await shell('kubectl label nodes --all node-role.kubernetes.io/control-plane=');
+  const [sshKey, knownHosts] = [await readFile(site.key, 'utf8'), await readFile(site.knownHostsFile, 'utf8')];
+  const kept = started.move();
+  return { nodes, call: callAt(url), callOn, shell, sshKey, knownHosts, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+async function prepareSite(dir: string, network: Network): Promise<Site> {
+  const [images, key, knownHostsFile] = [`${dir}/images`, `${dir}/key`, `${dir}/known_hosts`];
+  const programs = await installPrograms();
+  await buildImages(images, programs);
+  await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  await writeFile(knownHostsFile, `* ${await readFile(`${key}.pub`, 'utf8')}`);
+  return { dir, network, programs, images, key, knownHostsFile };
+}
+
+/** @throws Error with the end of the kubelet's log */
+async function untilRegistered(node: KubeadmNode, call: Kube['call']): Promise<void> {
+  try {
+    for (const where of ['/readyz', `/api/v1/nodes/${node.name}`])
+      await waitFor(`${where} on ${node.name}`, async () => (await call('GET', where)).status === 200, LIMIT);
+  } catch (cause) {
+    throw new Error(`${node.name} did not start: ${await node.sh('journalctl -n 30 -u kubelet')}`, { cause });
+  }
+}

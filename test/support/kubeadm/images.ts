@@ -1,0 +1,63 @@
+// Builds the images that the nodes run: one for the whole control plane, and Colonnade's.
+import path from 'node:path';
+import { runCommand } from '@colonnade/embedded/servers';
+import manifest from '../../../package.json' with { type: 'json' };
+import { buildImage } from '../image.ts';
+import { tempDir } from '../temp.ts';
+import { writeLayout } from './oci.ts';
+import type { Programs } from './programs.ts';
+
+export const REPOSITORY = 'localhost/kubernetes';
+/** The version of Kubernetes, which is also the tag of every control plane image. */
+export const VERSION = 'v1.34.3';
+/** The API server exits at once if its `--oidc-ca-file` holds a certificate with this name. */
+export const FATAL_CA = 'fatal';
+
+const COMPONENTS = ['pause', 'etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
+const PAUSE = ['sh', '-c', 'trap "exit 0" TERM INT; sleep 2147483647 & wait'];
+
+/** tls-rotator refuses the CAs that are known to crash an API server, so this wrapper supplies an unknown one. */
+const API_SERVER = `#!/bin/sh
+for flag; do
+  case $flag in --oidc-ca-file=*)
+    if grep -v ^- "\${flag#*=}" | while read -r line; do echo "$line" | base64 -d; done | grep -q ${FATAL_CA}; then
+      echo "Error: cannot load \${flag#*=}" >&2
+      exit 1
+    fi
+  esac
+done
+exec -a kube-apiserver /usr/libexec/kube-apiserver "$@"`;
+
+/** Node.js's libraries include the loader, which conda-forge's builds need although ldd calls them static. */
+const LAYERS = `mkdir -p base/usr/bin base/usr/sbin base/usr/lib base/usr/lib64
+for dir in bin sbin lib lib64; do ln -s usr/$dir base/$dir; done
+cp "$DEBIAN/bin/busybox" base/usr/bin
+for name in $(base/usr/bin/busybox --list); do [ $name = busybox ] || ln -s busybox base/usr/bin/$name; done
+for library in $(ldd "$NODE" | grep -o '/[^ ]*'); do install -D "$library" "base$library"; done
+
+mkdir -p servers/usr/local/bin servers/usr/libexec
+for name in etcd kube-controller-manager kube-scheduler; do cp "$SERVERS/$name" servers/usr/local/bin; done
+cp "$SERVERS/kube-apiserver" servers/usr/libexec
+printf '%s\\n' "$API_SERVER" >servers/usr/local/bin/kube-apiserver
+chmod +x servers/usr/local/bin/kube-apiserver`;
+
+/** Writes the images into a new folder, in the OCI layout. BusyBox stands in for the Dockerfile's Debian base. */
+export async function buildImages(dir: string, { debian, servers }: Programs): Promise<void> {
+  await using work = await tempDir('layers');
+  await using colonnade = await buildImage();
+  const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
+  await runCommand('sh', ['-ec', LAYERS], { cwd: work.path, env });
+  const base = path.join(work.path, 'base');
+  await writeLayout(dir, [
+    {
+      names: COMPONENTS.map((name) => `${REPOSITORY}/${name}:${VERSION}`),
+      layers: [base, path.join(work.path, 'servers')],
+      config: { Entrypoint: PAUSE },
+    },
+    {
+      names: [`docker.io/library/colonnade:${manifest.version}`],
+      layers: [base, colonnade.root],
+      config: { WorkingDir: colonnade.workdir },
+    },
+  ]);
+}
