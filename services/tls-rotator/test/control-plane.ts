@@ -98,7 +98,7 @@ function oidcFlags(issuer: string): string[] {
   ];
 }
 
-function authenticationConfig(issuer: string, ca: string): string {
+export function authenticationConfig(issuer: string, ca: string): string {
   return `# as an installer has left it
 apiVersion: apiserver.config.k8s.io/v1
 kind: AuthenticationConfiguration
@@ -228,7 +228,7 @@ function specFor(oidc: Json, more: Json): Json {
 }
 
 /** Simulates the ingress in front of the issuer, which serves the certificate from its namespace's Secret. */
-function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): AsyncDisposable {
+export function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): AsyncDisposable {
   const serve = (m: Pick<Material, 'tls.crt' | 'tls.key'>) =>
     issuer.serve({ cert: m['tls.crt'], key: m['tls.key'] });
   serve(first);

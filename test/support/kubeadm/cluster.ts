@@ -40,7 +40,11 @@ export async function skipWithoutKubeadm(): Promise<false | string> {
  * Starts control plane nodes with systemd, sshd, containerd and a real kubelet, behind a load balancer at the network's
  * gateway. They also run ordinary pods, and have Colonnade's image. There is no DNS and no kube-proxy.
  */
-export async function startKubeadm(network: Network, count: number, setup: ApiServerSetup): Promise<KubeadmCluster> {
+export async function startKubeadm(
+  network: Network,
+  count: number,
+  setup: ApiServerSetup,
+): Promise<KubeadmCluster> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('kubeadm')).path;
   const site = await prepareSite(dir, network);
@@ -60,9 +64,20 @@ export async function startKubeadm(network: Network, count: number, setup: ApiSe
   for (const node of nodes) await untilRegistered(node, callOn(node));
   const shell = await kubectlFor({ url, ca: await readFile(caFile, 'utf8'), dir });
   await shell('kubectl label nodes --all node-role.kubernetes.io/control-plane=');
-  const [sshKey, knownHosts] = [await readFile(site.key, 'utf8'), await readFile(site.knownHostsFile, 'utf8')];
+  const [sshKey, knownHosts] = [
+    await readFile(site.key, 'utf8'),
+    await readFile(site.knownHostsFile, 'utf8'),
+  ];
   const kept = started.move();
-  return { nodes, call: callAt(url), callOn, shell, sshKey, knownHosts, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return {
+    nodes,
+    call: callAt(url),
+    callOn,
+    shell,
+    sshKey,
+    knownHosts,
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
 }
 
 async function prepareSite(dir: string, network: Network): Promise<Site> {

@@ -39,7 +39,9 @@ const KUBELET = {
 /** conda-forge's etcd is older than the endpoints that kubeadm probes. */
 const HEALTH = { httpGet: { path: '/health' } };
 const ETCD_PATCH = {
-  spec: { containers: [{ name: 'etcd', startupProbe: HEALTH, livenessProbe: HEALTH, readinessProbe: HEALTH }] },
+  spec: {
+    containers: [{ name: 'etcd', startupProbe: HEALTH, livenessProbe: HEALTH, readinessProbe: HEALTH }],
+  },
 };
 
 /** Writes the node's certificates and static pods, and starts its kubelet. Call it for the first node first. */
@@ -56,7 +58,10 @@ export async function runKubeadm(node: KubeadmNode, plane: ControlPlane): Promis
     await writeFile(node.file(name), text);
   }
   if (!isFirst)
-    await cp(plane.first.file(PKI), node.file(PKI), { recursive: true, filter: (file) => SHARED_KEYS.test(file) });
+    await cp(plane.first.file(PKI), node.file(PKI), {
+      recursive: true,
+      filter: (file) => SHARED_KEYS.test(file),
+    });
   const etcd = isFirst ? ['etcd local'] : [];
   for (const phase of ['certs all', 'kubeconfig all', ...etcd, 'control-plane all', 'kubelet-start'])
     await node.sh(`kubeadm init phase ${phase} --config /etc/kubeadm/config.yaml`);

@@ -55,7 +55,16 @@ export async function bootNode(site: Site, number: number): Promise<KubeadmNode>
   await using started = new AsyncDisposableStack();
   const init = await startChild({ command: 'sh', args, logFile });
   started.defer(async () => void (await init.stop(120_000)));
-  const ssh = ['-F', 'none', '-i', key, '-o', 'IdentityAgent=none', '-o', `UserKnownHostsFile=${site.knownHostsFile}`];
+  const ssh = [
+    '-F',
+    'none',
+    '-i',
+    key,
+    '-o',
+    'IdentityAgent=none',
+    '-o',
+    `UserKnownHostsFile=${site.knownHostsFile}`,
+  ];
   const sh = (command: string) => runCommand('ssh', [...ssh, address, command]);
   const limit = { limitMs: 120_000, everyMs: 250 };
   await waitFor(`sshd of ${name}`, async () => init.exit ?? (await sh('echo up')), limit);

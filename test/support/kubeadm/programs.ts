@@ -20,7 +20,8 @@ export type Programs = {
  * @throws Error that explains how to get them
  */
 export async function installPrograms(): Promise<Programs> {
-  if (!existsSync('/etc/debian_version')) throw new Error('the nodes get containerd from apt, so they need Debian');
+  if (!existsSync('/etc/debian_version'))
+    throw new Error('the nodes get containerd from apt, so they need Debian');
   const dir = path.join(toolsCache(process.env), `node-tools-debian-${process.arch}`);
   const [servers, node] = await Promise.all([
     installFromConda('kubernetes'),

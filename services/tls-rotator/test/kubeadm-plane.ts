@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { toPlain } from '@colonnade/value';
+import { startNetwork } from '../../../test/support/kube-nodes/network.ts';
+import { type KubeadmCluster, startKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import type { ApiServerSetup } from '../../../test/support/kubeadm/kubeadm.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { authenticationConfig, CONFIG_PATH, followIngress, type Material } from './control-plane.ts';
+import { type Installed, installRotator } from './kubeadm-install.ts';
+import { type Authority, makeCa } from './pki.ts';
+import { type Cluster, createCluster, type Json } from './support.ts';
+
+export const CA_PATH = '/etc/kubernetes/pki/ingress-ca.crt';
+export const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
+export const LIMIT = { limitMs: 480_000, everyMs: 1000 };
+/** The namespace of the source, which the shipped Deployment allows. */
+const SOURCE = 'dapp-ingress';
+
+/** kubeadm nodes whose API servers use an OIDC issuer behind the ingress, and the IngressTLS `common` that manages them. */
+export type KubeadmPlane = Installed & {
+  kube: KubeadmCluster;
+  cluster: Cluster;
+  issuer: OidcIssuer;
+  first: Material;
+  /** Creates a CA with this name and an ingress certificate signed by it. */
+  newMaterial(name: string): Material;
+  setSource(next: Material): Promise<unknown>;
+};
+
+/** Starts the cluster, and waits until logins work. The IngressTLS keeps its default timeouts. */
+export async function startKubeadmPlane({ count = 1, reload = false } = {}): Promise<KubeadmPlane> {
+  await using started = new AsyncDisposableStack();
+  const dir = started.use(await tempDir('plane')).path;
+  const network = started.use(await startNetwork(count));
+  const materialOf = (ca: Authority): Material => {
+    const { cert, key } = ca.issue('ingress', { names: [`IP:${network.gateway}`] });
+    return { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert };
+  };
+  const first = materialOf(makeCa(dir, 'first'));
+  const issuer = started.use(
+    await startOidcIssuer(network.gateway, { cert: first['tls.crt'], key: first['tls.key'] }),
+  );
+  const kube = started.use(await startKubeadm(network, count, setupFor(issuer, first['ca.crt'], reload)));
+  const { tls } = started.use(await installRotator(kube, network.gateway, dir));
+  const cluster = createCluster(kube.call);
+  for (const namespace of [SOURCE, 'dex']) {
+    await cluster.namespace(namespace);
+    await cluster.secret(namespace, first, { type: 'kubernetes.io/tls' });
+  }
+  started.use(followIngress(cluster, issuer, first));
+  const how: Json = reload
+    ? { reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: issuer.url } }
+    : { restart: { allowDowntime: count === 1 } };
+  await cluster.apply('common', {
+    sourceSecretRef: { namespace: SOURCE, name: 'ingress-tls' },
+    namespaces: ['dex'],
+    apiServerOIDC: { enabled: true, ...how },
+  });
+  await cluster.until('common', 'Ready', 'True Rotated');
+  await untilLoginsWork({ kube, issuer });
+  const kept = started.move();
+  return {
+    kube,
+    cluster,
+    issuer,
+    first,
+    tls,
+    newMaterial: (name) => materialOf(makeCa(dir, name)),
+    setSource: (next) => cluster.setSecret(SOURCE, next),
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+function setupFor({ url, clientId }: OidcIssuer, ca: string, reload: boolean): ApiServerSetup {
+  if (reload)
+    return {
+      flags: { 'authentication-config': CONFIG_PATH },
+      pki: { 'authentication.yaml': authenticationConfig(url, ca) },
+    };
+  return {
+    flags: {
+      'oidc-issuer-url': url,
+      'oidc-client-id': clientId,
+      'oidc-ca-file': CA_PATH,
+      'oidc-username-prefix': 'oidc:',
+    },
+    pki: { 'ingress-ca.crt': ca },
+  };
+}
+
+export const readOn = (node: KubeadmNode, file: string): Promise<string> => readFile(node.file(file), 'utf8');
+
+/** Returns the name under which a node's API server knows the token's owner, or else its answer or error. */
+export async function logIn(kube: KubeadmCluster, node: KubeadmNode, token: string): Promise<string> {
+  const where = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
+  return await kube
+    .callOn(node)('POST', where, { token, body: '{}' })
+    .then(
+      ({ status, value }) =>
+        status === 201
+          ? (toPlain(value) as { status: { userInfo: { username: string } } }).status.userInfo.username
+          : `status ${status}`,
+      (error: Error) => error.message,
+    );
+}
+
+/** Each token has a new key, so the API server must reach the issuer through the certificate that it serves now. */
+export async function untilLoginsWork({
+  kube,
+  issuer,
+}: Pick<KubeadmPlane, 'kube' | 'issuer'>): Promise<void> {
+  for (const node of kube.nodes) {
+    const works = async () => {
+      assert.equal(await logIn(kube, node, issuer.freshToken('ada')), 'oidc:ada');
+      return true;
+    };
+    await waitFor(`a login on ${node.name}`, works, { ...LIMIT, limitMs: 120_000 });
+  }
+}
+
+/** Waits until the rotator reports success for this certificate, and the issuer serves it. */
+export async function untilDelivered({ cluster, issuer }: KubeadmPlane, next: Material): Promise<void> {
+  const hasArrived = async () => {
+    if ((await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt']) return true;
+    throw new Error(JSON.stringify(await cluster.status('common')));
+  };
+  await waitFor('the Secret', hasArrived, LIMIT);
+  await cluster.until('common', 'Ready', 'True Rotated');
+  issuer.serve({ cert: next['tls.crt'], key: next['tls.key'] });
+}
+
+/** Like `untilDelivered`, and then proves the success with a login on every node. */
+export async function untilRotated(plane: KubeadmPlane, next: Material): Promise<void> {
+  await untilDelivered(plane, next);
+  await untilLoginsWork(plane);
+}
+
+/** Waits until the rollout has stopped, and returns the message. */
+export async function untilStopped({ cluster }: KubeadmPlane): Promise<string> {
+  await waitFor('the rollout to stop', async () => (await cluster.status('common')).stopped, LIMIT);
+  return await cluster.until('common', 'Degraded', 'True RolloutStopped');
+}
+
+/** Runs the `kubectl annotate` command that a message recommends. */
+export async function followRemedy({ kube }: KubeadmPlane, message: string): Promise<void> {
+  await kube.shell(/kubectl annotate .* --overwrite/u.exec(message)?.[0] ?? assert.fail(message));
+}
+
+/** Calls `probe` about once a second until `work` is done. */
+export async function probeDuring<T>(work: Promise<T>, probe: () => Promise<void>): Promise<T> {
+  const ended = Promise.allSettled([work]).then(() => true);
+  do await probe();
+  while (!(await Promise.race([ended, delay(1000, false)])));
+  return await work;
+}
+
+/** Runs a scenario, and prints for how long no API server was ready. */
+export async function reportDowntime<T>(
+  t: TestContext,
+  { kube }: KubeadmPlane,
+  scenario: () => Promise<T>,
+): Promise<T> {
+  const isReady = (node: KubeadmNode) =>
+    kube
+      .callOn(node)('GET', '/readyz')
+      .then(
+        ({ status }) => status === 200,
+        () => false,
+      );
+  let [downMs, last] = [0, performance.now()];
+  try {
+    return await probeDuring(scenario(), async () => {
+      const isUp = (await Promise.all(kube.nodes.map(isReady))).includes(true);
+      const now = performance.now();
+      if (!isUp) downMs += now - last;
+      last = now;
+    });
+  } finally {
+    t.diagnostic(`${t.name}: the API was down for ${Math.round(downMs / 1000)} s`);
+  }
+}

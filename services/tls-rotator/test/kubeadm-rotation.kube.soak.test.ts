@@ -1,0 +1,61 @@
+// Each test builds on the previous one.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import type { Material } from './control-plane.ts';
+import {
+  CA_PATH,
+  type KubeadmPlane,
+  LIMIT,
+  logIn,
+  readOn,
+  reportDowntime,
+  startKubeadmPlane,
+  untilLoginsWork,
+  untilRotated,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  let node: KubeadmNode;
+  let second: Material;
+  before(async () => {
+    plane = await startKubeadmPlane();
+    [node] = plane.kube.nodes;
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  /** Logs in while the issuer serves the first certificate, as an ingress that has not reloaded would. */
+  async function logInUnderOldCa(): Promise<string> {
+    const { kube, issuer, first } = plane;
+    issuer.serve({ cert: first['tls.crt'], key: first['tls.key'] });
+    const answer = await logIn(kube, node, issuer.freshToken('ada'));
+    issuer.serve({ cert: second['tls.crt'], key: second['tls.key'] });
+    return answer;
+  }
+
+  test('a rotation ends with logins under both CAs', async (t) => {
+    second = plane.newMaterial('second');
+    await reportDowntime(t, plane, async () => {
+      await plane.setSource(second);
+      await untilRotated(plane, second);
+    });
+    assert.equal(await logInUnderOldCa(), 'oidc:ada');
+    assert.match(await plane.tls('status'), /common +True.*exit 0/su);
+  });
+
+  test('dropping the old CA leaves only the new one trusted', async (t) => {
+    await reportDowntime(t, plane, async () => {
+      await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+      await waitFor('the file', async () => (await readOn(node, CA_PATH)) === second['ca.crt'], LIMIT);
+      await plane.cluster.until('common', 'Ready', 'True Rotated');
+      await untilLoginsWork(plane);
+    });
+    assert.equal(await logInUnderOldCa(), 'status 401');
+    await untilLoginsWork(plane);
+  });
+});

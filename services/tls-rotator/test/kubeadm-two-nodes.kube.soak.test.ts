@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, type TestContext, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import {
+  type KubeadmPlane,
+  logIn,
+  probeDuring,
+  reportDowntime,
+  startKubeadmPlane,
+  untilDelivered,
+  untilRotated,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  before(async () => {
+    plane = await startKubeadmPlane({ count: 2 });
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  /** Logs in throughout a scenario, like a client that tries the second API server if the first one fails. */
+  async function keepLoggingIn(t: TestContext, scenario: () => Promise<void>): Promise<string[]> {
+    const { kube, issuer } = plane;
+    const rounds: string[][] = [];
+    await probeDuring(reportDowntime(t, plane, scenario), async () => {
+      const token = issuer.freshToken('ada');
+      rounds.push(await Promise.all(kube.nodes.map((node) => logIn(kube, node, token))));
+    });
+    t.diagnostic(`${rounds.length} logins`);
+    assert.deepEqual(
+      rounds.filter((answers) => !answers.includes('oidc:ada')),
+      [],
+    );
+    return kube.nodes
+      .filter((_, i) => rounds.some((answers) => answers[i] !== 'oidc:ada'))
+      .map(({ name }) => name);
+  }
+
+  test('a client that uses both can log in throughout a rotation', async (t) => {
+    const next = plane.newMaterial('second');
+    const interrupted = await keepLoggingIn(t, async () => {
+      await plane.setSource(next);
+      await untilDelivered(plane, next);
+    });
+    assert.deepEqual(interrupted, ['cp-1', 'cp-2']);
+    await untilRotated(plane, next);
+  });
+});
