@@ -85,6 +85,9 @@ function nodeEvents(logger: Logger, metrics: Metrics) {
       steps.inc({ step, outcome: error.code });
       logger.warn({ node, step, code: error.code, err: error }, 'node step failed');
     },
+    rollingBack: (facts: { node: string; reason: string }) => logger.warn(facts, 'rolling back'),
+    rolloutStopped: (facts: { ingresstls: string; node: string; step: string; output: string }) =>
+      logger.error(facts, 'rollout stopped'),
   };
 }
 

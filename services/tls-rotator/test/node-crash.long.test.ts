@@ -72,6 +72,7 @@ describe('a node whose rotator dies', {
       isOutdated: () => false,
       oidc: { restart } as OidcSpec,
       plan: {
+        attempt: 'first',
         target: hashOf(bundle),
         keyTarget: undefined,
         minWaitMs,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
@@ -8,11 +8,13 @@ import { PLAIN_USER } from '../../../test/support/kube-nodes/node-files.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ControlPlane, startControlPlane } from './control-plane.ts';
+import { ingressTlsPath } from '../src/kube/client.ts';
+import { type ControlPlane, type Material, startControlPlane, untilRotated } from './control-plane.ts';
 import { runTool } from './pki.ts';
-import { type Rotator, startRotator } from './support.ts';
+import { type Json, type Rotator, startRotator } from './support.ts';
 
 const LIMIT = { limitMs: 200_000, everyMs: 400 };
+const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 
 describe('failures on nodes', {
@@ -24,7 +26,7 @@ describe('failures on nodes', {
   let one: TestNode;
   let two: TestNode;
   before(async () => {
-    plane = await startControlPlane({ count: 2, standIn: true });
+    plane = await startControlPlane({ count: 2, standIn: true, bindToNode: true });
     [one, two] = plane.plane.nodes as [TestNode, TestNode];
     rotator = await startRotator(plane.kubeconfig, plane.env);
   });
@@ -52,10 +54,10 @@ describe('failures on nodes', {
   const setHosts = (text: string) =>
     plane.cluster.setSecret('colonnade', { known_hosts: text }, 'tls-rotator-known-hosts');
   /** Returns once the API server is running with the new manifest. */
-  const replaceManifest = async (node: TestNode, text: string) => {
+  const replaceManifest = async (node: TestNode, text: string, file = MANIFEST) => {
     const before = await pids(node);
     await writeFile(node.file('/etc/kubernetes/draft'), text);
-    await rename(node.file('/etc/kubernetes/draft'), node.file(MANIFEST));
+    await rename(node.file('/etc/kubernetes/draft'), node.file(file));
     await waitFor('another process', async () => (await pids(node)) !== before && plane.isReady(node), LIMIT);
   };
 
@@ -159,29 +161,110 @@ describe('failures on nodes', {
     assert.notEqual(await pids(two), before[1]);
   });
 
-  test('rolls back an API server that does not start with the new CA, and touches no other', async () => {
-    const next = plane.newMaterial('fourth');
-    const before = await pids(two);
-    const text = await readFile(one.file(MANIFEST), 'utf8');
-    const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
-    const line = next['ca.crt'].split('\n')[3] ?? '';
-    const script = 'case "$(cat /etc/kubernetes/pki/ingress-ca.crt)" in *"$0"*) exit 1;; esac; exec "$@"';
-    const command = pod.spec.containers[0]?.command ?? [];
-    pod.spec.containers[0] = {
-      ...pod.spec.containers[0],
-      command: ['/bin/sh', '-c', script, line, ...command],
-    };
-    await replaceManifest(one, JSON.stringify(pod));
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 15 } } });
+  const setRestart = (restart: Json) => plane.cluster.change('common', { apiServerOIDC: { restart } });
+  const stopped = (message: RegExp) => untilMessage('Degraded', 'True RolloutStopped', message);
+  const trusts = async (node: TestNode, { 'ca.crt': ca }: Material) =>
+    String(await plane.ask(node, '/loaded-ca')).includes(ca.trim());
+  const useBackup = async (node: TestNode) => {
+    const text = await readFile(node.file(MANIFEST), 'utf8');
+    await copyFile(node.file(CA), node.file(`${CA}.other`));
+    await replaceManifest(node, text.replace(CA, `${CA}.other`), `${MANIFEST}.bak`);
+  };
+
+  test('shows a paused node as waiting, and refuses one where a backup defines the same pod', async () => {
+    await plane.cluster.change('common', { paused: true });
+    await untilMessage('Ready', 'False Paused', /^/u);
+    const [ca, served] = [await plane.caOn(one), await plane.cluster.textsOf('shop')];
+    const next = plane.newMaterial('with a backup');
     await plane.cluster.setSecret('ingress', next);
-    await untilMessage('Degraded', 'True RolloutStopped', /node-1: start: no kube-apiserver is running/u);
-    assert.ok(!(await plane.caOn(one)).includes(line));
-    assert.ok(await plane.isReady(one));
-    assert.equal(await pids(two), before);
+    await untilMessage('APIServersRotated', 'False RollingOut', /cannot start right now/u);
+    const [row] = (await plane.cluster.status('common')).nodes ?? [];
+    await useBackup(one);
+    await plane.cluster.change('common', { paused: false });
+    await stopped(/node-1: look: \S+\/kube-apiserver\.yaml\.bak defines the same pod.* was not changed/u);
+    assert.equal(row?.phase, 'Waiting');
+    assert.deepEqual([await plane.caOn(one), await plane.cluster.textsOf('shop')], [ca, served]);
+    await rename(one.file(`${MANIFEST}.bak`), one.file('/etc/kubernetes/manifests/.backup'));
+    await retry('the backup is hidden');
+    await untilRotated(plane, next);
+    assert.ok(await trusts(one, next));
+  });
+
+  soakTest('is not ready while the running API server reads another file', async () => {
+    await useBackup(one);
+    await retry('look again');
+    await stopped(/kube-apiserver\.yaml\.bak defines the same pod/u);
+    await rm(one.file(`${MANIFEST}.bak`));
+    await retry('the backup is gone');
+    await rotated();
+    assert.doesNotMatch(await one.exec('pgrep', '-ax', 'kube-apiserver'), /\.other/u);
+  });
+
+  soakTest('only warns about a backup on a node that needs no change', async () => {
+    // The manifest wins over a file whose name sorts before it.
+    const copy = '/etc/kubernetes/manifests/copy.yaml';
+    await copyFile(one.file(MANIFEST), one.file(copy));
+    await retry('a copy');
+    await untilMessage('Ready', 'True Rotated', /copy\.yaml defines the same pod/u);
+    await rm(one.file(copy));
+  });
+
+  test('rolls back a crash loop without waiting for the timeout or the back-off, and touches no other node', async () => {
+    const next = plane.newMaterial('fourth');
+    const [before, manifest] = [await pids(two), await readFile(one.file(MANIFEST), 'utf8')];
+    const starts = async () => (await readFile(one.file('kubelet.log'), 'utf8')).split('started as').length;
+    const earlier = await starts();
+    await one.crashUnder(next['ca.crt']);
+    await setRestart({ readyTimeoutSeconds: 1800 });
+    await plane.cluster.setSecret('ingress', next);
+    await waitFor('three starts', async () => (await starts()) >= earlier + 3, { ...LIMIT, everyMs: 50 });
+    await one.setKubeletSpeed(0.001);
+    const log = '/etc/kubernetes/colonnade-tls/failed-start.log';
+    await stopped(
+      new RegExp(`node-1: start: the API server keeps crashing. The old CA was restored.* ${log}`, 'u'),
+    );
+    assert.match(await readFile(one.file(log), 'utf8'), /this CA is fatal/u);
+    assert.deepEqual([await trusts(one, next), await pids(two)], [false, before]);
     assert.equal((await plane.cluster.status('common')).nodes?.[0]?.phase, 'RolledBack');
-    await replaceManifest(one, text);
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
+    const annotation = /"annotations": \{"tls.dropapp.ru\/rolled-back-at": "[^"]+"\}, /u;
+    assert.equal((await readFile(one.file(MANIFEST), 'utf8')).replace(annotation, ''), manifest);
+    assert.ok(rotator.log().some(({ msg, step }) => msg === 'rollout stopped' && step === 'start'));
+
+    // If the status misses the failure, the node still remembers it.
+    const running = await pids(one);
+    await rotator[Symbol.asyncDispose]();
+    await plane.cluster.merge(ingressTlsPath('common', 'status'), { status: { stopped: null } });
+    rotator = await startRotator(plane.kubeconfig, plane.env);
+    await waitFor('the same stop', async () => (await plane.cluster.status('common')).stopped, LIMIT);
+    assert.equal(await pids(one), running);
+
+    await one.setKubeletSpeed();
+    await one.crashUnder(undefined);
     await retry('fixed');
+    await untilRotated(plane, next);
+  });
+
+  test('resumes after the kubelet was down', async () => {
+    const [before, ca] = [await pids(one), await plane.caOn(one)];
+    const kubelet = (await one.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
+    await setRestart({ stopTimeoutSeconds: 1 });
+    await rotated();
+    await one.exec('kill', '-STOP', kubelet);
+    const next = plane.newMaterial('without a kubelet');
+    await plane.cluster.setSecret('ingress', next);
+    await stopped(/node-1: stop: .*did not exit\. The old CA was restored.*systemctl status kubelet/u);
+    assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
+    await one.exec('kill', '-CONT', kubelet);
+    await setRestart({ stopTimeoutSeconds: 60 });
+    await untilRotated(plane, next);
+    assert.ok(await trusts(one, next));
+  });
+
+  soakTest('names the address and the error when an API server cannot be reached', async () => {
+    await plane.cluster.change('common', { apiServerOIDC: { apiServer: { port: 6444 } } });
+    const message = new RegExp(`is not ready \\(${one.address}:6444: .*Connection refused`, 'u');
+    await untilMessage('APIServersRotated', 'False RollingOut', message);
+    await plane.cluster.change('common', { apiServerOIDC: { apiServer: null } });
     await rotated();
   });
 

@@ -93,7 +93,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
         5000,
       );
       assert.deepEqual(said, { code: 3, stdout: long, stderr: "a 'b' c\n" });
-      const stream = await ssh.forward((server.address() as AddressInfo).port);
+      const stream = await ssh.forward('127.0.0.1', (server.address() as AddressInfo).port);
       const asked = get({ createConnection: () => stream as never, host: 'x', path: '/' });
       const [answer] = await once(asked, 'response');
       assert.equal(String(await answer.toArray()), 'it is me');
@@ -114,6 +114,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     const { port: to } = server.address() as AddressInfo;
     await using ssh = await connectSsh(await target());
     const probe = {
+      host: '127.0.0.1',
       port: to,
       serverName: 'kubernetes.default.svc',
       ca: cluster.cert,
@@ -124,10 +125,9 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     assert.match(obstacle?.message ?? '', /not for elsewhere .* but for DNS:kubernetes\.default\.svc/u);
     const stranger = await inspectApiServer(ssh, { ...probe, ca: makeCa(dir.path, 'other').cert });
     assert.equal(stranger.obstacle?.reason, 'APIServerNotTrusted');
-    assert.deepEqual(await inspectApiServer(ssh, { ...probe, port: await freePort() }), {
-      ready: false,
-      obstacle: undefined,
-    });
+    const closed = await inspectApiServer(ssh, { ...probe, port: await freePort() });
+    assert.deepEqual([closed.ready, closed.obstacle], [false, undefined]);
+    assert.match(closed.probeError ?? '', /^127\.0\.0\.1:\d+: ./u);
     const streams = () =>
       runTool('ps', '--ppid', String(process.pid), '-o', 'args=').match(/ssh -F none .* -W /gu);
     await waitFor('the streams to end', () => streams() === null);
@@ -137,7 +137,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   test('reports that sshd refuses forwarding', async () => {
     await certify(undefined, true, 'no');
     await using ssh = await connectSsh(await target());
-    const probe = { port, serverName: 'node', ca: undefined, authorization: undefined };
+    const probe = { host: '127.0.0.1', port, serverName: 'node', ca: undefined, authorization: undefined };
     await waitFor(
       'the reason',
       async () => (await inspectApiServer(ssh, probe)).obstacle?.reason === 'ForwardingRefused',

@@ -1,6 +1,15 @@
 // A stand-in for the kubelet that runs only static pods: `node kubelet.ts MANIFESTS STATE_FOLDER`.
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, openSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  watch,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod, WantedPods } from './static-pods.ts';
 
@@ -79,8 +88,12 @@ function startOf(pid: number): string | undefined {
 
 function start(name: string, { file, pod, uid }: StaticPod): void {
   const [command = '', ...args] = pod.spec.containers[0]?.command ?? [];
-  const log = openSync(path.join(state, `${name}.log`), 'a');
+  // Each start gets its own log, numbered by the pod's restart count.
+  const logs = `/var/log/pods/kube-system_${name}_${uid}/${name}`;
+  mkdirSync(logs, { recursive: true });
+  const log = openSync(path.join(logs, `${readdirSync(logs).length}.log`), 'a');
   const child: ChildProcess = spawn(command, args, { detached: true, stdio: ['ignore', log, log] });
+  closeSync(log);
   child.on('error', (error) => console.error(`${name}: ${error.message}`));
   child.on('exit', (code, signal) => console.error(`${name}: ended with ${code ?? signal}`));
   const pid = child.pid ?? -1;

@@ -5,6 +5,8 @@ dir=$1 name=$2 node=$3 kubelet=$4 init=$5
 hostname "$name"
 mount --make-rprivate /
 mount --bind "$dir/etc" /etc
+mkdir -p "$dir/var/log"
+mount --bind "$dir/var/log" /var/log
 mount -t tmpfs tmpfs /run
 mkdir -p /run/sshd /run/lock
 # Every start counts as a boot, so generate a new boot ID.

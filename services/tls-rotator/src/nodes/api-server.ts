@@ -3,9 +3,11 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { readLoadedHash } from '../rules/auth-config.ts';
 import { hashOf } from '../rules/certificates.ts';
 import type { Refusal } from '../spec.ts';
-import type { Ssh } from '../ssh/connection.ts';
+import { joinHostPort, type Ssh } from '../ssh/connection.ts';
 
 export type ReadyProbe = {
+  /** The address that the API server listens on, as seen from its node. */
+  host: string;
   port: number;
   /** A name in the API server's certificate. */
   serverName: string;
@@ -24,6 +26,8 @@ const MAX_LINE = 64 * 1024;
 
 export type ApiServerState = {
   ready: boolean;
+  /** The address that was checked and the error, if the server is not ready. */
+  probeError?: string | undefined;
   /** The SHA-256 of the certificate that the server presented. */
   fingerprint?: string;
   /** A problem that prevents the check until someone fixes it. */
@@ -35,12 +39,15 @@ export type ApiServerState = {
  * balancer. The token is sent only to a server whose certificate was issued by the cluster's CA.
  */
 export function inspectApiServer(ssh: Ssh, probe: ReadyProbe): Promise<ApiServerState> {
+  const where = joinHostPort(probe.host, probe.port);
   const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
     ready: statusCode === 200,
+    probeError: statusCode === 200 ? undefined : `${where}: /readyz returned ${statusCode}`,
     fingerprint,
   });
   return ask(ssh, probe, { path: '/readyz', timeoutMs: PROBE_MS, read }).catch((error: TlsError) => ({
     ready: false,
+    probeError: `${where}: ${error.message}`,
     obstacle: obstacleOf(error, ssh, probe),
   }));
 }
@@ -102,14 +109,14 @@ type Question<T> = {
 /** @throws Error if the connection fails, or if the response times out or is cut off */
 async function ask<T>(
   ssh: Ssh,
-  { port, ca, serverName, authorization }: ReadyProbe,
+  { host, port, ca, serverName, authorization }: ReadyProbe,
   { path, timeoutMs, read }: Question<T>,
 ): Promise<T> {
   let socket: TLSSocket | undefined;
   const { promise, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(() => reject(new Error('the request timed out')), timeoutMs);
   const answer = async () => {
-    const channel = await ssh.forward(port);
+    const channel = await ssh.forward(host, port);
     socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });
     let fingerprint = '';
     socket.once('secureConnect', () => {

@@ -48,7 +48,7 @@ describe('work on a node', () => {
         if (nowMs > 1_000_000) tooLong.abort();
         return look();
       },
-      ready: async () => false,
+      inspect: async () => ({ ready: false }),
       run: async (_: unknown, { verb }: { verb: string }) => void steps.push(verb),
     } as unknown as NodeSession;
     const base: DriveJob = {
@@ -58,6 +58,7 @@ describe('work on a node', () => {
       pollMs: 0,
       stop: tooLong.signal,
       plan: {
+        attempt: 'first',
         target: 'new',
         keyTarget: undefined,
         minWaitMs: 20_000,
@@ -100,7 +101,10 @@ describe('work on a node', () => {
     assert.deepEqual(parked.steps, ['unpark']);
     let looks = 0;
     const failure = { step: 'start', output: 'x' };
-    const back = facts({ ca: { hash: 'old', ageMs: 1000 }, journal: { ...JOURNAL, phase: 'back', failure } });
+    const back = facts({
+      ca: { hash: 'old', ageMs: 1000 },
+      journal: { ...JOURNAL, phase: 'back', failure, attempt: 'first', annotated: true },
+    });
     const stop = new AbortController();
     const returning = job(
       () => {
@@ -128,6 +132,28 @@ describe('work on a node', () => {
     assert.ok(looks * 1000 < restoreMs(OIDC) + 10_000, `${looks} looks`);
   });
 
+  test('reports a rollback that the next leader has finished, but starts nothing new', async () => {
+    const failure = { step: 'start', output: 'it crashed' };
+    for (const [attempt, end, phase] of [
+      ['first', 'stopped', 'RolledBack'],
+      ['earlier', 'waiting', 'Waiting'],
+    ] as const) {
+      const finished = facts({
+        ca: { hash: 'old', ageMs: 5000 },
+        processes: [{ id: 'q', ageMs: 1000 }],
+        journal: undefined,
+        lastJournal: { ...JOURNAL, phase: 'back', failure, attempt },
+      });
+      const phases: string[] = [];
+      const late = job(() => finished, {
+        mayBegin: () => false,
+        onPhase: async (is) => void phases.push(is),
+      });
+      late.job.session.inspect = async () => ({ ready: true });
+      assert.deepEqual([(await driveNode(late.job)).end, phases, late.steps], [end, [phase], []]);
+    }
+  });
+
   test("reports the node's own error when the manifest cannot be restored", async () => {
     const parked = job(() => facts({ manifest: { where: 'parked', ageMs: restoreMs(OIDC) } }));
     parked.job.session.run = async () => {
@@ -137,7 +163,8 @@ describe('work on a node', () => {
       end: 'stopped',
       step: 'unpark',
       unfinished: true,
-      output: 'unpark: exit code 1: mv: Read-only file system',
+      output:
+        'unpark: exit code 1: mv: Read-only file system. The new CA is still in place. The manifest is still parked in colonnade-tls, next to its own folder',
     });
   });
 });

@@ -1,6 +1,9 @@
-import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
+import { annotate } from '../rules/annotate.ts';
+import { hashOf } from '../rules/certificates.ts';
+import { addStarts, isCrashLoop, NO_STARTS, type Starts } from '../rules/crash-loop.ts';
 import type { Journal, NodeFacts } from '../rules/node-facts.ts';
 import {
   type Action,
@@ -9,6 +12,7 @@ import {
   type NodePlan,
   nextAction,
 } from '../rules/node-machine.ts';
+import { withState } from '../rules/node-messages.ts';
 import type { OidcSpec } from '../spec.ts';
 import type { NodePhase } from '../status.ts';
 import type { Access, NodeSession } from './session.ts';
@@ -52,12 +56,12 @@ const HELPER_TRIES = 3;
  */
 export async function driveNode(job: DriveJob): Promise<DriveResult> {
   const failures = new Map<Action['do'], number>();
-  const seen: Seen = { facts: undefined, awayUntilMs: 0 };
+  const seen: Seen = { facts: undefined, awayUntilMs: 0, starts: NO_STARTS };
   for (;;) {
     let action: Action = { do: 'nothing' };
     try {
       const facts = await look(job, seen);
-      action = await decide(job, facts);
+      action = await decide(job, facts, seen.starts);
       failures.delete('nothing');
       const end = await step(job, action, seen, facts);
       if (end !== undefined) return end;
@@ -79,12 +83,13 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
  * The node's last known state. Its manifest may be parked until `awayUntilMs`, after which the node restores it on its
  * own.
  */
-type Seen = { facts: NodeFacts | undefined; awayUntilMs: number };
+type Seen = { facts: NodeFacts | undefined; awayUntilMs: number; starts: Starts };
 
 async function look(job: DriveJob, seen: Seen): Promise<NodeFacts> {
   const facts = await job.session.look(job.access);
   const { where, ageMs } = facts.manifest;
   seen.facts = facts;
+  seen.starts = addStarts(seen.starts, facts);
   seen.awayUntilMs = where === 'parked' ? performance.now() + restoreMs(job.oidc) - ageMs : 0;
   return facts;
 }
@@ -96,11 +101,13 @@ async function step(
   seen: Seen,
   facts: NodeFacts,
 ): Promise<DriveResult | undefined> {
-  await job.onPhase(phaseOf(action, facts.journal), messageOf(action), facts);
+  if (isNewWork(action, facts) && !job.mayBegin()) {
+    const message = 'work on a new node cannot start right now';
+    await job.onPhase('Waiting', message, facts);
+    return { end: 'waiting', message };
+  }
+  await job.onPhase(phaseOf(action, facts.journal), messageOf(action, facts.journal), facts);
   if (action.do === 'nothing') return { end: 'done' };
-  const isFirst = action.do === 'begin' || (action.do === 'fail' && facts.journal === undefined);
-  if (isFirst && !job.mayBegin())
-    return { end: 'waiting', message: 'work on a new node cannot start right now' };
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: isUnfinished(facts) };
   if (action.do === 'wait') {
@@ -110,9 +117,22 @@ async function step(
   }
   if (action.do === 'park') seen.awayUntilMs = performance.now() + restoreMs(job.oidc);
   await change(job, action);
-  return action.do === 'finish' && action.failure !== undefined
-    ? { end: 'stopped', ...action.failure, unfinished: false }
-    : undefined;
+  seen.starts = NO_STARTS;
+  if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
+  // The plan was made for the work that has just been undone, so leave a new attempt to the next pass.
+  return action.failure === undefined
+    ? { end: 'waiting', message: 'the rollback is complete, so the rollout starts again' }
+    : { end: 'stopped', ...action.failure, unfinished: false };
+}
+
+/**
+ * Reporting a rollback is not new work. The Lease expires while the only API server is down, so the next leader may
+ * finish the node first, and both must then write the same status.
+ */
+function isNewWork(action: Action, facts: NodeFacts): boolean {
+  if (action.do === 'nothing' || action.do === 'wait' || (action.do === 'fail' && action.isRolledBack))
+    return false;
+  return action.do === 'begin' || !isUnfinished(facts);
 }
 
 /**
@@ -120,22 +140,24 @@ async function step(
  * node.
  */
 function giveUp(error: ColonnadeError, action: Action, facts: NodeFacts | undefined): DriveResult {
-  if (error.retryable || action.do === 'nothing') return { end: 'waiting', message: error.message };
+  if (error.retryable || action.do === 'nothing' || facts === undefined)
+    return { end: 'waiting', message: error.message };
   return {
     end: 'stopped',
     step: action.do,
-    output: error.message,
-    unfinished: facts !== undefined && isUnfinished(facts),
+    output: withState(error.message, facts),
+    unfinished: isUnfinished(facts),
   };
 }
 
-async function decide(job: DriveJob, facts: NodeFacts): Promise<Action> {
+async function decide(job: DriveJob, facts: NodeFacts, starts: Starts): Promise<Action> {
   if (facts.manifest.where !== 'in-place')
     return nextAction(facts, job.plan, { ready: false, gate: undefined });
-  const ready = await job.session.ready(job.access);
+  const { ready, probeError } = await job.session.inspect(job.access);
   const asked = job.plan.reload !== undefined || facts.journal?.apply === 'reload';
   const loaded = ready && asked ? await job.session.loaded(job.access) : undefined;
-  return nextAction(facts, job.plan, { ready, loaded, ...(await job.gate()) });
+  const server = { ready, probeError, loaded, isCrashLoop: isCrashLoop(starts, facts) };
+  return nextAction(facts, job.plan, { ...server, ...(await job.gate()) });
 }
 
 /**
@@ -156,16 +178,17 @@ function isOvertaken({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts)
 
 async function change(job: DriveJob, action: Change): Promise<void> {
   const startMs = performance.now();
-  await perform(job.session, job.access, action, job);
+  await perform(job, action);
   await job.onStep(action.do, performance.now() - startMs);
 }
 
-function messageOf(action: Action): string {
-  if (action.do === 'wait') return action.reason;
+function messageOf(action: Action, journal: Journal | undefined): string {
   if (action.do === 'fail') return `${action.step}: ${action.reason}`;
-  if (action.do === 'finish' && action.failure !== undefined)
-    return `${action.failure.step}: ${action.failure.output}; the old CA was restored`;
-  return '';
+  if (action.do === 'finish') return action.failure ? `${action.failure.step}: ${action.failure.output}` : '';
+  if (action.do === 'wait' && action.phase === 'Waiting') return action.reason;
+  const { failure } = (action.do === 'roll-back' ? action.journal : journal) ?? {};
+  if (failure !== undefined) return `${failure.step}: ${failure.output}. The old CA is being restored`;
+  return action.do === 'wait' ? action.reason : '';
 }
 
 /** The actions that modify the node. */
@@ -182,12 +205,8 @@ export function restoreMs({ restart }: Pick<OidcSpec, 'restart'>): number {
 }
 
 /** @throws ColonnadeError from the session's `run`. The next inspection shows how far the step got. */
-async function perform(
-  session: NodeSession,
-  access: Access,
-  action: Change,
-  { payload, oidc }: { payload: Payload; oidc: OidcSpec },
-): Promise<void> {
+async function perform(job: DriveJob, action: Change): Promise<void> {
+  const { session, access, payload, oidc } = job;
   const deadline = String(restoreMs(oidc));
   switch (action.do) {
     case 'begin':
@@ -201,9 +220,34 @@ async function perform(
     case 'park':
       return session.run(access, { verb: 'park', args: [deadline], input: journalLine(action.journal) });
     case 'roll-back':
+      return session.run(access, { verb: 'roll-back', input: journalLine(action.journal) });
+    case 'resume':
       return session.run(access, { verb: 'note', input: journalLine(action.journal) });
+    case 'annotate': {
+      const journal = { ...action.journal, annotated: await annotateManifest(job) };
+      return session.run(access, { verb: 'note', input: journalLine(journal) });
+    }
     default:
       return session.run(access, { verb: action.do });
+  }
+}
+
+const ROLLED_BACK_AT = 'tls.dropapp.ru/rolled-back-at';
+
+/** @returns false if the manifest cannot be annotated, which only makes the rollback slower */
+async function annotateManifest({ session, access, onStepFailed }: DriveJob): Promise<boolean> {
+  try {
+    const before = await session.readManifest(access);
+    const after = annotate(before, ROLLED_BACK_AT, new Date().toISOString());
+    if (after === undefined)
+      throw new ColonnadeError('unprocessable', `no annotation can be added to ${access.paths.manifest}`);
+    await session.run(access, { verb: 'annotate', args: [hashOf(before), hashOf(after)], input: after });
+    return true;
+  } catch (thrown) {
+    const error = toColonnadeError(thrown);
+    if (error.retryable) throw error;
+    await onStepFailed('annotate', error);
+    return false;
   }
 }
 
@@ -214,8 +258,8 @@ function journalLine(journal: Journal): string {
 /** Returns the status phase of a node that is about to perform this action. */
 function phaseOf(action: Action, journal: Journal | undefined): NodePhase {
   if (action.do === 'nothing') return 'Done';
-  if (action.do === 'fail') return 'Failed';
-  if (action.do === 'finish') return action.failure === undefined ? 'Done' : 'RolledBack';
+  if (action.do === 'fail') return action.isRolledBack ? 'RolledBack' : 'Failed';
+  if (action.do === 'finish') return journal?.phase === 'back' ? 'RolledBack' : 'Done';
   if (action.do === 'roll-back' || journal?.phase === 'back') return 'RollingBack';
   if (action.do === 'wait') return action.phase;
   if (action.do === 'park') return 'Stopping';

@@ -14,6 +14,8 @@ name=$(basename "$manifest")
 home=$(dirname "$folder")/colonnade-tls
 parked=$home/$name
 journal=$home/journal
+last_journal=$home/last-journal
+saved_log=$home/failed-start.log
 previous=$home/previous-ca
 staged=$home/next-ca
 restorer=$home/restore.sh
@@ -94,7 +96,39 @@ boot_id() {
   cat /proc/sys/kernel/random/boot_id
 }
 
-# Prints the identity and age of every kube-apiserver on this node.
+encode() {
+  printf %s "$1" | base64 -w 0
+}
+
+# The limit is far above the size of a manifest, and keeps a stray archive from flooding the output.
+encode_file() {
+  head -c 131072 "$1" | base64 -w 0
+}
+
+# Prints the other files that may define the API server's pod. The kubelet reads everything but dotfiles.
+neighbors() {
+  for file in "$folder"/*; do
+    [ "${file##*/}" != "$name" ] && [ -f "$file" ] && grep -qIF kube-apiserver "$file" || continue
+    echo "neighbor $(encode "$file") $(encode_file "$file")"
+  done
+}
+
+# Prints the API server's container logs. The kubelet opens one for each start, which is empty until the program runs.
+logs() {
+  for log in /var/log/pods/*/kube-apiserver/*.log; do
+    [ -s "$log" ] && age=$(age_ms "$log" 2>/dev/null) || continue
+    echo "log $(encode "$log") $age"
+  done
+}
+
+# Keeps the end of the latest log, because the kubelet deletes a pod's logs once its manifest has changed.
+save_log() {
+  rm -f "$saved_log"
+  latest=$(ls -t /var/log/pods/*/kube-apiserver/*.log 2>/dev/null | head -n 1)
+  [ -z "$latest" ] || tail -n 200 "$latest" >"$saved_log" || rm -f "$saved_log"
+}
+
+# Prints the identity, age and command line of every kube-apiserver on this node.
 processes() {
   up=$(uptime_ms)
   boot=$(boot_id)
@@ -108,7 +142,11 @@ processes() {
     started=$(echo "$numbers" | cut -d ' ' -f 20)
     pid=$(basename "${status%/stat}")
     [ -n "$started" ] && [ "$state" != Z ] || continue
-    echo "process $boot:$pid:$started $((up - started * 1000 / $(getconf CLK_TCK)))"
+    words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline") || continue
+    # The flag may lead to the file through a link, which the manifest does not show.
+    flag=$(printf '%s\n' "$words" | sed -n -E 's/^--(oidc-ca-file|authentication-config)=//p' | tail -n 1)
+    if [ "/proc/$pid/root/$flag" -ef "$ca" ]; then same=same-file; else same=-; fi
+    echo "process $boot:$pid:$started $((up - started * 1000 / $(getconf CLK_TCK))) $(encode "$words") $same"
   done
 }
 
@@ -127,13 +165,18 @@ look() {
   if [ -e "$ca" ]; then echo "ca $(sum "$ca") $(age_ms "$ca")"; fi
   [ "$key" = - ] || echo "key $(sum "$key")"
   if [ -e "$manifest" ] && [ -e "$parked" ]; then echo "manifest both $(age_ms "$manifest")"
-  elif [ -e "$manifest" ]; then echo "manifest in-place $(age_ms "$manifest")"
+  elif [ -e "$manifest" ]; then echo "manifest in-place $(age_ms "$manifest") $(encode_file "$manifest")"
   elif [ -e "$parked" ]; then echo "manifest parked $(age_ms "$parked")"
   else echo "manifest missing 0"; fi
+  neighbors
+  # Logs come first, so that a log without a process proves that its start has ended.
+  logs
   processes
+  if [ -s "$saved_log" ]; then echo "saved-log $(encode "$saved_log")"; fi
   if is_armed; then echo armed; fi
   [ -d /run/systemd/system ] || has_cron || echo no-timer
-  if [ -e "$journal" ]; then echo "journal $(base64 -w 0 <"$journal")"; fi
+  if [ -e "$journal" ]; then echo "journal $(base64 -w 0 <"$journal") $(age_ms "$journal")"; fi
+  if [ -e "$last_journal" ]; then echo "last-journal $(base64 -w 0 <"$last_journal")"; fi
   echo end
 }
 
@@ -247,9 +290,19 @@ write-previous)
   ;;
 write-key) replace "$key" 0600 ;;
 arm) arm "$1" ;;
-note)
+note | roll-back)
   IFS= read -r text
+  [ "$verb" = note ] || save_log
   printf '%s\n' "$text" | replace "$journal" 0600
+  ;;
+annotate)
+  # The arguments are the hashes of the manifest before and after. A parked manifest has no hash here, so it is never
+  # recreated behind the restorer's back.
+  cat >"$home/annotated"
+  [ "$(sum "$home/annotated")" = "$2" ] || fail 'the annotated manifest is incomplete'
+  [ "$(sum "$manifest")" = "$1" ] || fail 'the manifest has changed in the meantime'
+  replace "$manifest" 0600 <"$home/annotated"
+  rm -f "$home/annotated"
   ;;
 park)
   # If the rotator dies before it sends a full line, nothing is changed.
@@ -275,7 +328,9 @@ discard-parked)
   ;;
 finish)
   disarm
-  remove "$journal"
+  # After a change of leader, two rotators may finish the same work.
+  mv -f "$journal" "$last_journal" || [ ! -e "$journal" ]
+  sync "$home"
   ;;
 *) fail "unknown verb" ;;
 esac

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { runTool } from '../../test/pki.ts';
-import { parseLook, quote } from './session.ts';
+import { hashOf } from '../rules/certificates.ts';
+import { parseLook } from './parse-look.ts';
+import { quote } from './session.ts';
 
 const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 
@@ -16,14 +18,15 @@ test('a quoted string is a single shell word, whatever it contains', () => {
 
 test('parses the output of look, and rejects truncated output', () => {
   const journal = { version: 1, phase: 'forward', target: 't', previous: 'none', oldProcesses: [], parks: 0 };
-  const text = `ca abc 1500\nmanifest parked 20\nprocess boot:1:2 300\narmed\njournal ${Buffer.from(JSON.stringify(journal)).toString('base64')}\nend\n`;
-  assert.deepEqual(parseLook(text), {
+  const text = `ca abc 1500\nmanifest parked 20\nprocess boot:1:2 300\narmed\njournal ${Buffer.from(JSON.stringify(journal)).toString('base64')} 40\nend\n`;
+  assert.partialDeepStrictEqual(parseLook(text, '/ca'), {
     ca: { hash: 'abc', ageMs: 1500 },
     keyHash: undefined,
     manifest: { where: 'parked', ageMs: 20 },
     processes: [{ id: 'boot:1:2', ageMs: 300 }],
     armed: true,
     journal,
+    journalAgeMs: 40,
   });
   for (const bad of [
     '',
@@ -32,7 +35,7 @@ test('parses the output of look, and rejects truncated output', () => {
     text.replace('1500', '1798311152123456789'),
     text.replace('1500', ''),
   ])
-    assert.throws(() => parseLook(bad), { code: 'unprocessable' });
+    assert.throws(() => parseLook(bad, '/ca'), { code: 'unprocessable' });
 });
 
 test('reads the manifest verbatim, or as empty if it is not in its folder', async () => {
@@ -72,6 +75,57 @@ test('computes correct ages when date ignores field widths or prints no fraction
   ] as const) {
     const date = `date() { echo "$1" | sed 's/^+%s/${now}/; s/%3*N/${fraction}/'; }\n`;
     const look = runTool('/bin/sh', '-c', date + helper, 'colonnade', 'look', manifest, '/none', '-');
-    assert.equal(parseLook(look).manifest.ageMs, now * 1000 + ms - changedMs);
+    assert.equal(parseLook(look, '/none').manifest.ageMs, now * 1000 + ms - changedMs);
   }
+});
+
+test('judges a process by its own flags, and listens where it does', () => {
+  const look = (flags: string, same = '-') =>
+    parseLook(`manifest in-place 1\nprocess p 2 ${btoa(flags.replaceAll(' ', '\n'))} ${same}\nend\n`, '/ca');
+  const right = look('kube-apiserver --oidc-ca-file=/ca --bind-address=192.0.2.7');
+  assert.deepEqual([right.processes[0]?.unread, right.listensOn], [undefined, '192.0.2.7']);
+  assert.match(look('--oidc-ca-file=/other').processes[0]?.unread ?? '', /has --oidc-ca-file=\/other/u);
+  assert.equal(look('--oidc-ca-file=/link', 'same-file').processes[0]?.unread, undefined);
+});
+
+test('finds every other file that defines the same pod, except dotfiles', async () => {
+  await using dir = await tempDir('helper');
+  const pod = (name: string, namespace = 'kube-system') =>
+    `kind: Pod\nmetadata: {name: ${name}, namespace: ${namespace}}\nspec: {} # kube-apiserver\n`;
+  const same = pod('kube-apiserver');
+  const files = {
+    'kube-apiserver.yaml': same,
+    'kube-apiserver.yaml~': same,
+    'my copy': `${same}---\nkind: Other\n`,
+    '.kube-apiserver.yaml.swp': same,
+    'proxy.yaml': pod('kube-apiserver-proxy'),
+    'tenant.yaml': pod('kube-apiserver', 'tenant'),
+    'notes.txt': 'kube-apiserver: [',
+    'alias.yaml': 'kube-apiserver: *nothing',
+    'backup.tar': `kube-apiserver${'\0'.repeat(2_000_000)}`,
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(dir.path, name), text);
+  mkdirSync(path.join(dir.path, 'old'));
+  const manifest = path.join(dir.path, 'kube-apiserver.yaml');
+  const look = runTool('/bin/sh', '-c', helper, 'colonnade', 'look', manifest, '/none', '-');
+  assert.deepEqual(parseLook(look, '/none').rivals, [`${manifest}~`, path.join(dir.path, 'my copy')]);
+});
+
+test('annotates only a manifest that is unchanged and in place, and only with a complete text', async () => {
+  await using dir = await tempDir('helper');
+  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  const manifest = path.join(folder, 'kube-apiserver.yaml');
+  for (const one of [folder, home]) mkdirSync(one);
+  writeFileSync(manifest, 'before', { mode: 0o640 });
+  const annotate = (before: string, input: string) => {
+    const args = ['annotate', manifest, '/none', '-', hashOf(before), hashOf('after')];
+    return spawnSync('/bin/sh', ['-c', helper, 'colonnade', ...args], { input }).status;
+  };
+  assert.deepEqual([annotate('before', 'aft'), annotate('edited', 'after')], [3, 3]);
+  assert.equal(readFileSync(manifest, 'utf8'), 'before');
+  assert.equal(annotate('before', 'after'), 0);
+  assert.deepEqual([readFileSync(manifest, 'utf8'), statSync(manifest).mode & 0o777], ['after', 0o640]);
+  renameSync(manifest, path.join(home, 'kube-apiserver.yaml'));
+  assert.equal(annotate('after', 'after'), 3);
+  assert.deepEqual(readdirSync(folder), []);
 });

@@ -9,7 +9,6 @@ import {
   undefinedIfNotFound,
 } from '../kube/client.ts';
 import { hashOf } from '../rules/certificates.ts';
-import { whyFileIsUnused } from '../rules/manifest.ts';
 import { type Journal, NO_FILE, type NodeFacts } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
 import { type Allowed, isAllowedFile, type OidcSpec, type Refusal, requireAddress } from '../spec.ts';
@@ -141,10 +140,7 @@ async function inspectNode(
   const server = await session.inspect(access);
   const loaded =
     server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
-  // Work in progress is finished even if the manifest has changed since.
-  const manifest = facts.journal === undefined ? await session.readManifest(access) : '';
-  const unread = whyFileIsUnused(manifest, access.paths.ca);
-  return { access, facts, present, trusted, ...server, loaded, begunWith, unread };
+  return { access, facts, present, trusted, ...server, loaded, begunWith };
 }
 
 /**

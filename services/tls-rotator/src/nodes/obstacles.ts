@@ -1,4 +1,4 @@
-import { isUnfinished } from '../rules/node-machine.ts';
+import { isUnfinished, whyDown } from '../rules/node-machine.ts';
 import { ONLY_NODE } from '../rules/rollout.ts';
 import type { Refusal } from '../spec.ts';
 import type { NodeInspection } from './look.ts';
@@ -14,14 +14,18 @@ export function findObstacle(
   downSince: Map<string, number>,
   graceMs: number,
 ): Refusal | undefined {
-  const found = looks.flatMap(({ node: { name }, ready, facts, fault, obstacle }) => {
+  const found = looks.flatMap((look) => {
+    const { node, facts, plan, fault, obstacle } = look;
+    const { name } = node;
+    const down =
+      fault ?? whyDown(facts ?? { processes: [] }, look, plan && !plan.reload ? 'restart' : undefined);
     const isOurRestart = facts !== undefined && isUnfinished(facts);
     const sinceMs = downSince.get(name) ?? Date.now();
-    if (ready || isOurRestart) downSince.delete(name);
+    if (down === undefined || isOurRestart) downSince.delete(name);
     else downSince.set(name, sinceMs);
     if (obstacle !== undefined) return { ...obstacle, message: `${name}: ${obstacle.message}` };
     if (!downSince.has(name) || Date.now() - sinceMs < graceMs) return [];
-    return { reason: 'NodeDown', message: `${name}: ${fault ?? 'its API server is not ready'}` };
+    return { reason: 'NodeDown', message: `${name}: ${down}` };
   });
   return found[0];
 }

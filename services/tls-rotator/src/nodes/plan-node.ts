@@ -86,8 +86,6 @@ export type NodeSeen = {
   facts: NodeFacts;
   /** The file that work started with, if the spec now names a different one. */
   begunWith: string | undefined;
-  /** The reason the API server does not read the file, from `whyFileIsUnused`. */
-  unread?: string | undefined;
 };
 
 /**
@@ -96,11 +94,11 @@ export type NodeSeen = {
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
 export function planFor(
-  job: Pick<PlanJob, 'oidc' | 'source' | 'servedSinceMs' | 'finishOnly'>,
-  { present, trusted, facts, begunWith, unread }: NodeSeen,
+  job: PlanJob,
+  { present, trusted, facts, begunWith }: NodeSeen,
 ): NodePlan & { bundle: string } {
   const { oidc, source } = job;
-  const waits = waitsOf(oidc, begunWith === undefined ? undefined : facts.journal);
+  const waits = { ...attemptsOf(job), ...waitsOf(oidc, begunWith === undefined ? undefined : facts.journal) };
   const bundle = source?.facts.caBundle;
   const isBegun = begunWith !== undefined || (job.finishOnly === true && facts.journal !== undefined);
   if (bundle === undefined || isBegun) {
@@ -110,14 +108,23 @@ export function planFor(
   const text = textFor(oidc, trustOf(job, bundle), trusted);
   return {
     ...waits,
-    unread,
     target: hashOf(text),
     keyTarget: source?.caKey === undefined ? undefined : hashOf(source.caKey),
     bundle: text,
   };
 }
 
-function waitsOf(oidc: OidcSpec, begun: Journal | undefined): Omit<NodePlan, 'target' | 'keyTarget'> {
+/** Nodes remember attempts, so include the UID to tell a recreated object from its predecessor. */
+function attemptsOf(job: PlanJob): Pick<NodePlan, 'attempt' | 'stoppedAttempt'> {
+  const attemptOf = (sign: string) => hashOf(`${job.ingress.metadata.uid} ${sign}`).slice(0, 16);
+  const { stopped } = job.status;
+  return { attempt: attemptOf(stopSignature(job)), stoppedAttempt: stopped && attemptOf(stopped.for) };
+}
+
+function waitsOf(
+  oidc: OidcSpec,
+  begun: Journal | undefined,
+): Omit<NodePlan, 'attempt' | 'target' | 'keyTarget'> {
   const { restart, reload } = oidc;
   const reloads = begun === undefined ? reload.enabled : begun.apply === 'reload';
   return {

@@ -35,7 +35,7 @@ function rankOf({ does }: NodeStep): number {
 }
 
 function stepOf(look: NodeInspection, looks: readonly NodeInspection[], oidc: OidcSpec): NodeStep {
-  const { node, facts, plan, ready, loaded, fault } = look;
+  const { node, facts, plan, ready, probeError, loaded, fault } = look;
   const step = (does: NodeStep['does'], why: string): NodeStep => ({ name: node.name, does, why });
   if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');
   if (isDone(look)) return step('done', '');
@@ -44,6 +44,7 @@ function stepOf(look: NodeInspection, looks: readonly NodeInspection[], oidc: Oi
   const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
   const action = nextAction(facts, plan, {
     ready,
+    probeError,
     loaded,
     gate: gateFor(node.name, views, oidc.restart.allowDowntime),
     gateReload: gateFor(node.name, views, true),

@@ -2,9 +2,9 @@ import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from '../kube/client.ts';
 import type { Recorder } from '../record/recorder.ts';
 import { isUnfinished } from '../rules/node-machine.ts';
+import { describeRivals } from '../rules/node-messages.ts';
 import { gateFor, pickNode } from '../rules/rollout.ts';
 import type { Allowed } from '../spec.ts';
-import type { Status } from '../status.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveJob, type DriveResult, driveNode } from './drive-node.ts';
 import { inspectNodes, type NodeInspection } from './look.ts';
@@ -95,9 +95,10 @@ type Work = RollJob & { looks: readonly NodeInspection[]; book: NodeStatusRows }
 
 async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
   const { looks, book, status, source } = work;
+  // A node that needs no change only gets a warning about other manifests, so that they cannot block a renewal.
   for (const look of looks)
     if (source !== undefined && look.facts !== undefined && isDone(look))
-      book.note(look.node.name, 'Done', '', look.facts);
+      book.note(look.node.name, 'Done', describeRivals(look.facts) ?? '', look.facts);
   const views = looks.map((look) => ({
     name: look.node.name,
     ready: look.ready,
@@ -115,22 +116,25 @@ async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
     if (unreachable.length === 0) return doneResult(book.rows());
     return waiting(deps, book, `${unreachable[0]?.node.name}: ${unreachable[0]?.fault ?? ''}`, false);
   }
-  const result = await driveNode(driveJob(deps, work, look));
-  const isTold = stopped === undefined && wentBackBefore(look, status);
-  if (result.end === 'stopped' && !(isTold && !result.unfinished)) {
-    const { step, output, unfinished } = result;
-    return stoppedResult({ node: look.node.name, step, output, for: sign }, book, unfinished);
-  }
-  return waiting(deps, book, messageOf(look, result), result.end === 'waiting' && isUnfinished(look.facts));
+  // A rollback that was reported as failed stays that way in the status until it has a new result.
+  const held = look.facts.journal?.phase === 'back' ? stopped : undefined;
+  const result = await driveNode(driveJob(deps, work, look, held !== undefined));
+  const recheck = { againMs: RECHECK_POLLS * deps.pollMs };
+  if (result.end === 'waiting' && held !== undefined)
+    return { ...stoppedResult(held, book, true), ...recheck };
+  if (result.end !== 'stopped')
+    return waiting(deps, book, messageOf(look, result), result.end === 'waiting' && isUnfinished(look.facts));
+  const { step, output, unfinished } = result;
+  const stop = { node: look.node.name, step, output };
+  // Log it first, because the status cannot be written while the only API server is down.
+  if (output !== stopped?.output)
+    deps.telemetry.rolloutStopped({ ingresstls: work.ingress.metadata.name, ...stop });
+  const mayRecover = unfinished && book.rows().some(({ phase }) => phase === 'Failed');
+  return { ...stoppedResult({ ...stop, for: sign }, book, unfinished), ...(mayRecover ? recheck : {}) };
 }
 
-/**
- * Whether the node is rolling back from an outdated source, or from a reported failure that an operator has cleared.
- */
-function wentBackBefore({ facts, plan }: NodeInspection, { stopped }: Status): boolean {
-  if (facts?.journal?.phase !== 'back') return false;
-  return stopped !== undefined || facts.journal.target !== plan?.target;
-}
+/** An API server that failed with the old CA may still recover, so look again after this many polling intervals. */
+const RECHECK_POLLS = 30;
 
 function messageOf({ node, obstacle }: NodeInspection, result: DriveResult): string {
   return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
@@ -173,13 +177,14 @@ function hasUnreachableWork(book: NodeStatusRows): boolean {
   return book.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
 }
 
-function driveJob(deps: RollerDeps, work: Work, look: NodeInspection): DriveJob {
+function driveJob(deps: RollerDeps, work: Work, look: NodeInspection, isQuiet: boolean): DriveJob {
   const { looks, book, oidc, ingress } = work;
   const { access } = look;
   const { name } = look.node;
   const plan = look.plan as NonNullable<NodeInspection['plan']>;
   const told = (failure?: string) => (act: string) =>
     deps.recorder.nodeChanged(ingress, { node: name, act, ...(failure === undefined ? {} : { failure }) });
+  let isLogged = look.facts?.journal?.phase === 'back';
   return {
     session: look.session,
     access,
@@ -204,7 +209,10 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeInspection): DriveJob 
       const message = look.obstacle?.message ?? said;
       // Don't report a failure as progress. It is reported at the end of the pass, and `stopped` must not be cleared
       // before then.
-      if (!book.note(name, phase, message, facts) || phase === 'Failed') return;
+      if (!book.note(name, phase, message, facts) || isQuiet || phase === 'Failed' || phase === 'RolledBack')
+        return;
+      if (phase === 'RollingBack' && !isLogged) deps.telemetry.rollingBack({ node: name, reason: said });
+      isLogged ||= phase === 'RollingBack';
       await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
     },
     async onStep(step, ms) {

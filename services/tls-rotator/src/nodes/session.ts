@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { NO_FILE, type NodeFacts, type NodeProcess, parseJournal } from '../rules/node-facts.ts';
+import { LOOPBACK } from '../rules/manifest.ts';
+import type { NodeFacts } from '../rules/node-facts.ts';
 import { caFileOf, type OidcSpec } from '../spec.ts';
 import { connectSsh } from '../ssh/connect.ts';
 import type { Ssh, SshTarget } from '../ssh/connection.ts';
 import { type ApiServerState, inspectApiServer, loadedConfig, type ReadyProbe } from './api-server.ts';
+import { parseLook } from './parse-look.ts';
 
 /** Paths on a node, which are passed to the helper script as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };
@@ -25,6 +27,8 @@ type Verb =
   | 'write-key'
   | 'arm'
   | 'note'
+  | 'roll-back'
+  | 'annotate'
   | 'park'
   | 'unpark'
   | 'discard-parked'
@@ -74,62 +78,13 @@ export function quote(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/**
- * @throws ColonnadeError `unprocessable` if the age is invalid, because every decision about a node depends on these
- * ages
- */
-function readAge(text: string): number {
-  if (/^-?\d{1,13}$/u.test(text)) return Number(text);
-  throw new ColonnadeError(
-    'unprocessable',
-    'the node reported an impossible age: check its clock and its date and stat commands',
-  );
-}
-
-/**
- * Parses the output of the helper's `look` verb.
- * @throws ColonnadeError `unprocessable` if the output is incomplete
- */
-export function parseLook(text: string): NodeFacts {
-  const lines = text.trimEnd().split('\n');
-  if (lines.pop() !== 'end')
-    throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
-  let ca: NodeFacts['ca'];
-  let keyHash: string | undefined;
-  let manifest: NodeFacts['manifest'] | undefined;
-  let journal: NodeFacts['journal'];
-  let armed = false;
-  const processes: NodeProcess[] = [];
-  for (const line of lines) {
-    const [word, first = '', second = ''] = line.split(' ');
-    if (word === 'ca') ca = { hash: first, ageMs: readAge(second) };
-    else if (word === 'key') keyHash = first;
-    else if (word === 'manifest')
-      manifest = { where: first as NodeFacts['manifest']['where'], ageMs: readAge(second) };
-    else if (word === 'process') processes.push({ id: first, ageMs: readAge(second) });
-    else if (word === 'armed') armed = true;
-    else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
-  }
-  if (manifest === undefined)
-    throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
-  return {
-    ca,
-    keyHash,
-    manifest,
-    processes,
-    armed,
-    journal,
-    ...(lines.includes('no-timer') ? { lacksTimer: true } : {}),
-  };
-}
-
 export type NodeAddress = { name: string; address: string };
 
 /** The connection details for the nodes of one IngressTLS during one pass. */
 export type Access = {
   ssh: Omit<SshTarget, 'host'>;
   paths: NodePaths;
-  probe: ReadyProbe;
+  probe: Omit<ReadyProbe, 'host'>;
 };
 
 /** A session with one node. It keeps its SSH connection open, and reconnects when needed. */
@@ -142,6 +97,7 @@ export type NodeSession = AsyncDisposable & {
   readManifest(access: Access): Promise<string>;
   /** Reads the backup of the original file, which is stored next to the journal. */
   readPrevious(access: Access): Promise<string>;
+  /** Checks the API server at the address that the latest `look` found. */
   inspect(access: Access): Promise<ApiServerState>;
   ready(access: Access): Promise<boolean>;
   /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
@@ -161,6 +117,7 @@ export function pathsOf(oidc: OidcSpec): NodePaths {
 export function createNodeSession(node: NodeAddress): NodeSession {
   let ssh: Ssh | undefined;
   let sign = '';
+  let host = LOOPBACK;
   const connected = async (access: Access): Promise<Ssh> => {
     // Reconnect if the key or the pinned host keys have changed, or if forwarding was refused, because a fixed
     // sshd_config applies only to new connections.
@@ -175,20 +132,24 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     runHelper(await connected(access), access.paths, { ...step, user: access.ssh.user });
   const inspect = (access: Access) =>
     connected(access).then(
-      (open) => inspectApiServer(open, access.probe),
-      () => ({ ready: false }),
+      (open) => inspectApiServer(open, { ...access.probe, host }),
+      ({ message }: Error) => ({ ready: false, probeError: message }),
     );
   return {
     node,
     inspect,
-    look: async (access) => parseLook(await helper(access, { verb: 'look' })),
+    async look(access) {
+      const { listensOn, ...facts } = parseLook(await helper(access, { verb: 'look' }), access.paths.ca);
+      host = listensOn;
+      return facts;
+    },
     readCa: (access) => helper(access, { verb: 'read-ca' }),
     readManifest: (access) => helper(access, { verb: 'read-manifest' }),
     readPrevious: (access) => helper(access, { verb: 'read-previous' }),
     ready: async (access) => (await inspect(access)).ready,
     async loaded(access) {
       try {
-        return await loadedConfig(await connected(access), access.probe);
+        return await loadedConfig(await connected(access), { ...access.probe, host });
       } catch {
         return undefined;
       }
@@ -198,8 +159,4 @@ export function createNodeSession(node: NodeAddress): NodeSession {
       await ssh?.[Symbol.asyncDispose]();
     },
   };
-}
-
-export function hashOnNode(facts: NodeFacts): string {
-  return facts.ca?.hash ?? NO_FILE;
 }

@@ -1,8 +1,7 @@
-import type { NodeFacts } from '../rules/node-facts.ts';
+import { hashOnNode, type NodeFacts } from '../rules/node-facts.ts';
 import { isUnfinished } from '../rules/node-machine.ts';
 import { type NodePhase, type NodeStatus, nowInSeconds } from '../status.ts';
 import type { NodeInspection } from './look.ts';
-import { hashOnNode } from './session.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */
 export type NodeStatusRows = {
@@ -53,7 +52,7 @@ function firstRow(
     ...node,
     phase: 'Pending',
   };
-  const { message: _message, fingerprint: _fingerprint, ...kept } = old;
+  const { message, fingerprint: _fingerprint, ...kept } = old;
   if (facts === undefined) return { ...kept, phase: 'Unreachable', message: fault ?? '' };
   const phase = kept.phase === 'Unreachable' ? 'Pending' : kept.phase;
   const row = {
@@ -61,6 +60,7 @@ function firstRow(
     ...node,
     phase,
     caHash: hashOnNode(facts),
+    ...(message !== undefined && (phase === 'RolledBack' || phase === 'Failed') ? { message } : {}),
     ...(fingerprint === undefined ? {} : { fingerprint }),
   };
   // A previous rotator finished this work but exited before it could update the status.

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
-import { whyFileIsUnused } from './manifest.ts';
+import { listeningAddress, readPod, whyManifestIgnores, whyProcessIgnores } from './manifest.ts';
 
 const FILE = '/etc/kubernetes/pki/ingress-ca.crt';
+
+const whyFileIsUnused = (manifest: string, file: string) => whyManifestIgnores(file, readPod(manifest));
 
 function manifestOf(flags: readonly string[], mountPath = '/etc/kubernetes/pki', path = mountPath): string {
   const container = {
@@ -45,4 +47,20 @@ test('reports a file that is not read, along with the actual flag', () => {
 test('does not block on a manifest that it cannot interpret', () => {
   for (const manifest of ['', 'a: [', 'kind: Pod', 'spec: {containers: []}'])
     assert.equal(whyFileIsUnused(manifest, FILE), undefined, manifest);
+});
+
+test("follows a process's last flag through the manifest's mounts", () => {
+  const pod = readPod(manifestOf([], '/pki', '/etc/kubernetes/pki'));
+  const why = (...words: string[]) => whyProcessIgnores(FILE, words, pod);
+  assert.equal(why('--oidc-ca-file=/other', '--oidc_ca_file', '/pki/ingress-ca.crt'), undefined);
+  assert.match(why(`--oidc-ca-file=${FILE}`, '--oidc-ca-file=/other') ?? '', /has --oidc-ca-file=\/other/u);
+  assert.match(why(`--client-ca-file=${FILE}`, '--oidc-ca-file=/other') ?? '', /destCAPath/u);
+  assert.match(why('--authentication-config=/other') ?? '', /reload\.configPath/u);
+});
+
+test('reaches an API server at its bind address, or on loopback if it listens everywhere', () => {
+  for (const address of ['192.0.2.7', '2001:db8::7', '::1'])
+    assert.equal(listeningAddress([`--bind-address=${address}`]), address);
+  for (const words of [[], ['--bind-address=0.0.0.0'], ['--bind-address', '::'], ['--bind-address=$(IP)']])
+    assert.equal(listeningAddress(words), '127.0.0.1');
 });

@@ -1,51 +1,128 @@
+import { isIP } from 'node:net';
 import { posix } from 'node:path';
-import { parseDocument } from 'yaml';
+import { parseAllDocuments } from 'yaml';
+import { z } from 'zod';
 
-type Container = {
-  command?: readonly string[];
-  args?: readonly string[];
-  volumeMounts?: readonly { name: string; mountPath: string; subPath?: string }[];
-};
-type Pod = {
-  spec?: {
-    containers?: readonly Container[];
-    volumes?: readonly { name: string; hostPath?: { path: string } }[];
-  };
-};
+const listOf = <T extends z.ZodType>(item: T) => z.array(item).catch([]);
+const zContainer = z.object({
+  command: listOf(z.coerce.string()),
+  args: listOf(z.coerce.string()),
+  volumeMounts: listOf(z.object({ name: z.string(), mountPath: z.string(), subPath: z.string().nullish() })),
+});
+const zPod = z.object({
+  kind: z.string().optional(),
+  metadata: z.object({ name: z.string().optional(), namespace: z.string().nullish() }).optional(),
+  spec: z.object({
+    containers: listOf(zContainer),
+    volumes: listOf(z.object({ name: z.string(), hostPath: z.object({ path: z.string() }).nullish() })),
+  }),
+});
+
+/** The parts of a static pod's manifest that tls-rotator reads. */
+export type Pod = z.infer<typeof zPod>;
+type Container = z.infer<typeof zContainer>;
+
+/**
+ * Reads a manifest as leniently as the kubelet, which allows repeated keys and uses only the first document.
+ * @returns undefined if the text does not describe a pod
+ */
+export function readPod(text: string): Pod | undefined {
+  const [document] = parseAllDocuments(text, { uniqueKeys: false, merge: true, logLevel: 'silent' });
+  if (document === undefined || document.errors.length > 0) return undefined;
+  try {
+    return zPod.safeParse(document.toJS()).data;
+  } catch (thrown) {
+    // An alias without an anchor is found only here, and the kubelet rejects such a file too.
+    if (thrown instanceof ReferenceError) return undefined;
+    throw thrown;
+  }
+}
+
+/** Whether the kubelet would run only one of two manifests. */
+export function isSamePod(one: Pod | undefined, other: Pod | undefined): boolean {
+  const [a, b] = [one, other].map((pod) =>
+    pod?.kind === 'Pod' && pod.metadata?.name
+      ? `${pod.metadata.namespace || 'default'}/${pod.metadata.name}`
+      : undefined,
+  );
+  return a !== undefined && a === b;
+}
 
 /**
  * Explains why restarting the API server would not make it read a file on the node.
- * @param manifest the static pod's manifest
  * @returns undefined if a flag names the file, or if the manifest cannot be interpreted
  */
-export function whyFileIsUnused(manifest: string, file: string): string | undefined {
-  const { spec } = (readYaml(manifest) ?? {}) as Pod;
-  const { containers = [], volumes = [] } = spec ?? {};
-  const flags = containers.flatMap((container) => {
-    const words = [...(container.command ?? []), ...(container.args ?? [])].map(String);
-    return words.map((word) => ({
-      word,
-      path: onNode(word.slice(word.indexOf('=') + 1), container, volumes),
-    }));
-  });
-  if (flags.length === 0 || flags.some(({ path }) => path === file)) return undefined;
-  const flag = flags.find(({ word }) => word.startsWith('--oidc-ca-file'));
-  const has = flag === undefined ? 'has no --oidc-ca-file' : `has ${flag.word}`;
-  return `its API server does not read ${file}: the manifest ${has}. Correct the flag or destCAPath`;
+export function whyManifestIgnores(file: string, pod: Pod | undefined): string | undefined {
+  const words = wordsOf(pod);
+  if (words.length === 0 || namesFile(words, file, pod)) return undefined;
+  return `its API server does not read ${file}: the manifest has ${describeFlag(words)}. Correct the flag or ${settingFor(words)}`;
 }
 
-function readYaml(text: string): unknown {
-  const document = parseDocument(text);
-  return document.errors.length > 0 ? undefined : document.toJS();
+/**
+ * Explains why a running API server does not read a file on the node.
+ * @param words its command line
+ * @param pod the manifest, whose mounts say where the paths in the container lead
+ */
+export function whyProcessIgnores(
+  file: string,
+  words: readonly string[],
+  pod: Pod | undefined,
+): string | undefined {
+  if (namesFile(words, file, pod)) return undefined;
+  return `its running API server does not read ${file}: the process has ${describeFlag(words)}. Correct the flag or ${settingFor(words)}, and check that the kubelet runs the manifest`;
+}
+
+export const LOOPBACK = '127.0.0.1';
+
+/** Returns the address at which an API server with this command line can be reached from its own node. */
+export function listeningAddress(words: readonly string[]): string {
+  const address = flagValue(words, '--bind-address') ?? '';
+  // Go accepts IPv4 connections on the IPv6 wildcard address too.
+  return isIP(address) === 0 || /^[0.:]+$/u.test(address) ? LOOPBACK : address;
+}
+
+export function wordsOf(pod: Pod | undefined): string[] {
+  return pod?.spec.containers.flatMap(({ command, args }) => [...command, ...args]) ?? [];
+}
+
+/** The last value counts, and Kubernetes accepts underscores in place of hyphens. */
+function flagValue(words: readonly string[], flag: string): string | undefined {
+  const values = words.flatMap((word, at) => {
+    const [name = '', ...value] = word.split('=');
+    if (name.replaceAll('_', '-') !== flag) return [];
+    return value.length > 0 ? value.join('=') : (words[at + 1] ?? '');
+  });
+  return values.at(-1);
+}
+
+/** Finds the flag that supplies the issuer's CA. Kubernetes allows only one of the two. */
+function caFlag(words: readonly string[]): { name: string; path: string } | undefined {
+  return ['--oidc-ca-file', '--authentication-config']
+    .map((name) => ({ name, path: flagValue(words, name) ?? '' }))
+    .find(({ path }) => path !== '');
+}
+
+function describeFlag(words: readonly string[]): string {
+  const flag = caFlag(words);
+  return flag === undefined ? 'no --oidc-ca-file' : `${flag.name}=${flag.path}`;
+}
+
+function settingFor(words: readonly string[]): string {
+  return caFlag(words)?.name === '--authentication-config' ? 'reload.configPath' : 'destCAPath';
+}
+
+/** An API server that has no flag for an issuer's CA may use the file for something else, so any flag counts. */
+function namesFile(words: readonly string[], file: string, pod: Pod | undefined): boolean {
+  const flag = caFlag(words);
+  const paths = flag === undefined ? words.map((word) => word.slice(word.indexOf('=') + 1)) : [flag.path];
+  const { containers = [], volumes = [] } = pod?.spec ?? {};
+  const container = containers.find(({ command, args }) => caFlag([...command, ...args])) ?? containers[0];
+  return paths.some((path) => onNode(posix.normalize(path), container?.volumeMounts ?? [], volumes) === file);
 }
 
 /** Maps a path in the container to its path on the node. A path outside any hostPath mount is returned unchanged. */
-function onNode(
-  path: string,
-  { volumeMounts = [] }: Container,
-  volumes: NonNullable<NonNullable<Pod['spec']>['volumes']>,
-): string {
-  const [mount] = volumeMounts
+function onNode(path: string, mounts: Container['volumeMounts'], volumes: Pod['spec']['volumes']): string {
+  const [mount] = mounts
     .filter(({ mountPath }) => path === mountPath || path.startsWith(`${mountPath.replace(/\/$/u, '')}/`))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
   const folder = volumes.find(({ name }) => name === mount?.name)?.hostPath?.path;

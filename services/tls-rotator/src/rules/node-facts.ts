@@ -11,6 +11,14 @@ export type NodeFacts = {
    * a new manifest while ours was parked.
    */
   manifest: { where: 'in-place' | 'parked' | 'both' | 'missing'; ageMs: number };
+  /** The reason that an API server started from the manifest would not read the file. */
+  unread?: string | undefined;
+  /** The other files in the manifest's folder that define the same pod. */
+  rivals?: readonly string[];
+  /** The API server's container logs, one for each start, with the time since they were last written. */
+  logs?: readonly { path: string; ageMs: number }[];
+  /** The path of the log that the latest rollback saved. */
+  savedLog?: string | undefined;
   /** The running kube-apiserver processes. There may be two while one is shutting down. */
   processes: readonly NodeProcess[];
   /** Whether a restorer is set up to put the manifest back without the rotator's help, even after a reboot. */
@@ -18,10 +26,20 @@ export type NodeFacts = {
   /** The node has neither systemd nor cron, so no restorer can be armed. */
   lacksTimer?: true;
   journal: Journal | undefined;
+  journalAgeMs?: number | undefined;
+  /** The journal of the most recently finished work. */
+  lastJournal?: Journal | undefined;
 };
 
-/** `id` combines the boot ID, PID and start time, so it is unique even if the clock changes. */
-export type NodeProcess = { id: string; ageMs: number };
+export type NodeProcess = {
+  /** Combines the boot ID, PID and start time, so it is unique even if the clock changes. */
+  id: string;
+  ageMs: number;
+  /** The reason that this process does not read the file. */
+  unread?: string | undefined;
+};
+
+export type Failure = { step: string; output: string };
 
 /** The record kept on a node while work on it is unfinished, so that the next rotator can resume that work. */
 export type Journal = {
@@ -41,10 +59,25 @@ export type Journal = {
   /** The path of the file being installed, in case the spec changes in the meantime. */
   file?: string;
   /** The failure that caused the rollback. */
-  failure?: { step: string; output: string };
+  failure?: Failure;
+  /** The attempt that failed. Releases up to 0.4.0 did not record it. */
+  attempt?: string;
+  /** The later attempt for which the rollback was started over. */
+  resumed?: string;
+  /** Whether the rollback could annotate the manifest, or undefined if it has not tried. */
+  annotated?: boolean;
 };
 
 export const NO_FILE = 'none';
+
+export function hashOnNode(facts: NodeFacts): string {
+  return facts.ca?.hash ?? NO_FILE;
+}
+
+/** Returns the time since the manifest, the file or the journal last changed. Timeouts count from then. */
+export function sinceChangeMs({ manifest, ca, journalAgeMs }: NodeFacts): number {
+  return Math.min(...[manifest.ageMs, ca?.ageMs, journalAgeMs].filter((ms) => ms !== undefined));
+}
 
 /**
  * @returns undefined if the string is not a valid journal, in which case the caller relies on the node's other facts

@@ -5,6 +5,7 @@ import { type Journal, NO_FILE, type NodeFacts, parseJournal } from './node-fact
 import { type Action, isUnfinished, type NodePlan, nextAction } from './node-machine.ts';
 
 const PLAN: NodePlan = {
+  attempt: 'first',
   target: 'new',
   keyTarget: undefined,
   minWaitMs: 20_000,
@@ -104,6 +105,8 @@ class SimulatedNode {
         return [() => this.move('in-place')];
       case 'roll-back':
         return [() => this.note(action.journal)];
+      case 'annotate':
+        return [() => this.move('in-place'), () => this.note({ ...action.journal, annotated: true })];
       case 'finish':
         return [() => this.disarm(), () => this.note(undefined)];
       default:
@@ -212,8 +215,8 @@ describe('a node', () => {
     const node = new SimulatedNode({ ...GOOD, breaksWith: 'new' });
     const trace: string[] = [];
     const last = run(node, PLAN, trace);
-    assert.deepEqual(last, { do: 'finish', failure: { step: 'start', output: 'it runs but is not ready' } });
-    assert.deepEqual(trace.slice(-5), ['roll-back', 'write', 'park', 'unpark', 'finish']);
+    assert.match(JSON.stringify(last), /"finish".*"it runs but is not ready\. The old CA was restored/u);
+    assert.deepEqual(trace.slice(-6), ['roll-back', 'write', 'annotate', 'park', 'unpark', 'finish']);
     assert.equal(node.ca?.hash, 'old');
     assert.equal(node.processes[0]?.loaded, 'old');
   });
@@ -230,6 +233,8 @@ describe('a node', () => {
       journal: {
         ...(node.journal as Journal),
         phase: 'back',
+        attempt: PLAN.attempt,
+        annotated: true,
         failure: { step: 'start', output: 'no kube-apiserver is running' },
       },
     };
@@ -241,16 +246,19 @@ describe('a node', () => {
   test('gets its manifest back even if the old API server does not exit', () => {
     const node = new SimulatedNode({ ...GOOD, neverStops: true });
     const action = run(node);
-    assert.equal(action.do, 'fail');
-    assert.match(JSON.stringify(action), /did not exit/u);
+    assert.equal(action.do, 'finish');
+    assert.match(JSON.stringify(action), /did not exit.*kubelet/u);
     assert.equal(node.where, 'in-place');
     assert.equal(node.ca?.hash, 'old');
   });
 
   test('is left alone if its API server does not read the file', () => {
-    const plan = { ...PLAN, unread: 'it reads another one' };
-    const action = nextAction(new SimulatedNode(GOOD).facts(), plan, { ready: true, gate: undefined });
-    assert.deepEqual(action, { do: 'fail', step: 'look', reason: 'it reads another one' });
+    const facts = { ...new SimulatedNode(GOOD).facts(), unread: 'it reads another one' };
+    assert.deepEqual(nextAction(facts, PLAN, { ready: true, gate: undefined }), {
+      do: 'fail',
+      step: 'look',
+      reason: 'it reads another one. The CA on the node was not changed',
+    });
   });
 
   test('is left alone while its own or another API server is down', () => {

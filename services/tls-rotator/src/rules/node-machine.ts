@@ -1,9 +1,28 @@
-import { type Journal, NO_FILE, type NodeFacts, type NodeProcess } from './node-facts.ts';
+import {
+  type Failure,
+  hashOnNode,
+  type Journal,
+  NO_FILE,
+  type NodeFacts,
+  type NodeProcess,
+  sinceChangeMs,
+} from './node-facts.ts';
+import {
+  describeRivals,
+  NO_MANIFEST,
+  NO_PROOF,
+  NO_TIMER,
+  rollbackFailed,
+  rolledBack,
+  withState,
+} from './node-messages.ts';
 
 /** A node's desired state, and the timeouts for reaching it. */
 export type NodePlan = {
-  /** The reason the API server does not read the file. If it is set, no restart is attempted. */
-  unread?: string | undefined;
+  /** Identifies this attempt at a rollout. It changes with the source, the spec and the retry annotation. */
+  attempt: string;
+  /** The attempt that the status shows as stopped, if any. */
+  stoppedAttempt?: string | undefined;
   /** The SHA-256 of the bundle to write. */
   target: string;
   /** The SHA-256 of the key to write with the bundle, or undefined if no key is written. */
@@ -35,6 +54,10 @@ export type ReloadPlan = {
 export type NodeContext = {
   /** Whether the node's own API server is ready, as checked through the SSH connection. */
   ready: boolean;
+  /** The address that was checked and the error, if it is not ready. */
+  probeError?: string | undefined;
+  /** Whether the API server has crashed repeatedly since the node was last changed. */
+  isCrashLoop?: boolean;
   /** The reason this API server must not be stopped now, or undefined if it may be. */
   gate: string | undefined;
   /** For a reload without a restart, the reason the file must not change now. */
@@ -55,14 +78,21 @@ export type Action =
   | { do: 'park'; journal: Journal }
   | { do: 'unpark' }
   | { do: 'discard-parked' }
+  /** Saves the API server's log and writes the journal. */
   | { do: 'roll-back'; journal: Journal }
-  /** Removes the restorer, the journal and the backup. `failure` is set if the work ended in a rollback. */
-  | { do: 'finish'; failure?: NonNullable<Journal['failure']> }
+  /** Writes the journal of a rollback that starts over. */
+  | { do: 'resume'; journal: Journal }
+  /** Changes an annotation in the manifest, so that the kubelet sees a new pod and forgets its back-off. */
+  | { do: 'annotate'; journal: Journal }
+  /** Removes the restorer and retires the journal. `failure` is set if the rollout has to stop. */
+  | { do: 'finish'; failure?: Failure }
   | { do: 'wait'; phase: WaitPhase; reason: string }
-  | { do: 'fail'; step: string; reason: string };
+  | { do: 'fail'; step: string; reason: string; isRolledBack?: true };
 export type WaitPhase = 'Waiting' | 'Stopping' | 'Starting' | 'Reloading';
 
 const MAX_PARKS = 2;
+/** The longest that a kubelet waits before it starts a crashed container again. */
+const MAX_BACK_OFF_MS = 300_000;
 
 /**
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
@@ -71,44 +101,71 @@ const MAX_PARKS = 2;
 export function nextAction(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
+  if (manifest.where === 'missing') return refuse(facts, journal ? 'unpark' : 'look', NO_MANIFEST);
   if (journal === undefined) return withoutJournal(facts, plan, around);
-  if (manifest.where === 'missing') return lost(journal);
   if (manifest.where === 'parked') return whileParked(facts, journal, plan);
-  return whileInPlace(facts, journal, plan, around);
+  return journal.phase === 'forward'
+    ? goForward(facts, journal, plan, around)
+    : goBack(facts, journal, plan, around);
 }
 
-function lost(journal: Journal | undefined): Action {
-  const reason = 'the manifest of kube-apiserver is neither in its folder nor parked';
-  return { do: 'fail', step: journal === undefined ? 'look' : 'unpark', reason };
+function refuse(facts: NodeFacts, step: string, problem: string): Action {
+  return { do: 'fail', step, reason: withState(problem, facts) };
+}
+
+function fail({ step, output }: Failure): Extract<Action, { do: 'fail' }> {
+  return { do: 'fail', step, reason: output };
 }
 
 function withoutJournal(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
-  const { manifest, ca } = facts;
-  if (manifest.where === 'missing') return lost(undefined);
+  const { manifest, ca, lastJournal } = facts;
   if (manifest.where === 'parked') return { do: 'unpark' };
-  if (!around.ready)
-    return {
-      do: 'wait',
-      phase: 'Waiting',
-      reason: 'its API server is not ready, so work on this node cannot start',
-    };
   const apply = applyOf(plan, around);
-  if (apply === undefined) return { do: 'fail', step: 'reload', reason: NO_PROOF };
+  const down = whyDown(facts, around, apply);
+  if (down !== undefined)
+    return { do: 'wait', phase: 'Waiting', reason: `${down}, so work on this node cannot start` };
+  if (apply === undefined) return refuse(facts, 'reload', NO_PROOF);
   const isRead = apply === 'reload' ? around.loaded === plan.target : oldProcesses(facts).length === 0;
-  if (ca?.hash === plan.target && isRead)
+  if (ca?.hash === plan.target && isRead && whyUnread(facts) === undefined)
     return isKeyRight(facts, plan) ? { do: 'nothing' } : { do: 'write-key' };
+  // The status may have missed the failure while the API server was down, and trying again would repeat the outage.
+  if (lastJournal?.attempt === plan.attempt)
+    return { ...fail(rolledBack(facts, lastJournal)), isRolledBack: true };
+  const problem = whyUnfit(facts, apply);
+  if (problem !== undefined) return refuse(facts, 'look', problem);
   const gate = apply === 'reload' ? around.gateReload : around.gate;
-  if (apply === 'restart' && plan.unread !== undefined)
-    return { do: 'fail', step: 'look', reason: plan.unread };
-  if (apply === 'restart' && facts.lacksTimer) return { do: 'fail', step: 'look', reason: NO_TIMER };
   if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate };
-  return { do: 'begin', journal: freshJournal(facts, plan, { previous: ca?.hash ?? NO_FILE, apply }) };
+  return { do: 'begin', journal: freshJournal(facts, plan, { previous: hashOnNode(facts), apply }) };
 }
 
-const NO_TIMER =
-  'it has neither systemd nor cron, so nothing would restore the manifest after a reboot. Install cron';
-const NO_PROOF =
-  'its API server does not report the hash of its authentication configuration. Either it is older than Kubernetes 1.34, it runs without --authentication-config, or tls-rotator is not allowed to read /metrics. Set reload.restartWithoutMetric to restart it instead';
+/**
+ * Explains why a node has no API server to work with. A reload is proven by the server's own report, but a restart
+ * needs a process to inspect.
+ */
+export function whyDown(
+  { processes }: Pick<NodeFacts, 'processes'>,
+  { ready, probeError }: Pick<NodeContext, 'ready' | 'probeError'>,
+  apply: Journal['apply'],
+): string | undefined {
+  if (!ready) return `its API server is not ready${inParentheses(probeError)}`;
+  return apply === 'restart' && processes.length === 0 ? 'it has no process named kube-apiserver' : undefined;
+}
+
+function inParentheses(text: string | undefined): string {
+  return text === undefined ? '' : ` (${text})`;
+}
+
+/** Explains why writing the file would not reliably change the CAs that the API server trusts. */
+function whyUnfit(facts: NodeFacts, apply: Journal['apply']): string | undefined {
+  const rivals = describeRivals(facts);
+  if (apply === 'reload') return rivals ?? whyUnread(facts);
+  return rivals ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER : undefined);
+}
+
+/** One process that reads the file is enough, because a node may also host the API servers of other clusters. */
+function whyUnread({ processes }: NodeFacts): string | undefined {
+  return processes.some(({ unread }) => unread === undefined) ? undefined : processes[0]?.unread;
+}
 
 /**
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
@@ -150,72 +207,128 @@ function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action
   return { do: 'unpark' };
 }
 
-function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
+function goForward(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
   // The source has changed since work started. A rollback should still restore the original file.
-  if (journal.phase === 'forward' && journal.target !== plan.target)
-    return { do: 'begin', journal: freshJournal(facts, plan, journal) };
+  if (journal.target !== plan.target) return { do: 'begin', journal: freshJournal(facts, plan, journal) };
   const write = writeIfNeeded(facts, journal);
   if (write !== undefined) return write;
-  if (journal.phase === 'forward' && !isKeyRight(facts, plan)) return { do: 'write-key' };
+  if (!isKeyRight(facts, plan)) return { do: 'write-key' };
+  const needsRestart = journal.apply !== 'reload' && isOld(facts, journal);
+  const problem = describeRivals(facts) ?? (needsRestart ? undefined : whyUnread(facts));
+  const next = around.ready && problem !== undefined ? { step: 'look', output: problem } : undefined;
+  const outcome = next ?? applyFile(facts, journal, plan, around);
+  if ('do' in outcome) return outcome;
+  const oldProcesses = facts.processes.map(({ id }) => id);
+  const back = { phase: 'back', parks: 0, oldProcesses, failure: outcome, attempt: plan.attempt } as const;
+  return { do: 'roll-back', journal: { ...journal, ...back } };
+}
+
+/** Restores the old CA. If the API server fails with that too, an operator has to step in. */
+function goBack(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
+  if ((journal.resumed ?? journal.attempt) !== plan.attempt)
+    return { do: 'resume', journal: resumedJournal(journal, plan) };
+  const write = writeIfNeeded(facts, journal);
+  if (write !== undefined) return write;
+  const outcome = isUnharmed(facts, journal, plan, around) ? FINISH : applyFile(facts, journal, plan, around);
+  if (!('do' in outcome)) return fail(rollbackFailed(facts, journal, outcome));
+  // A failure that someone has already answered with a retry must not stop the rollout again.
+  const stops = plan.attempt === journal.attempt || plan.attempt === plan.stoppedAttempt;
+  return outcome.do === 'finish' && stops ? { do: 'finish', failure: rolledBack(facts, journal) } : outcome;
+}
+
+/** Gives a rollback all of its tries again. Writing the journal also restarts its timeouts. */
+function resumedJournal(journal: Journal, plan: NodePlan): Journal {
+  const { annotated: _, ...kept } = journal;
+  return {
+    ...kept,
+    parks: 0,
+    attempt: journal.attempt ?? plan.stoppedAttempt ?? (journal.target === plan.target ? plan.attempt : ''),
+    resumed: plan.attempt,
+  };
+}
+
+/**
+ * Whether restoring the file completes a rollback, because the API server is ready and never failed to start. The node
+ * does not count as done afterward unless its server has read the file.
+ */
+function isUnharmed(facts: NodeFacts, journal: Journal, plan: NodePlan, { ready }: NodeContext): boolean {
+  if (!ready) return false;
+  if (journal.apply === 'reload') return whyUnread(facts) !== undefined || isReloadOverdue(facts, plan);
+  return journal.failure?.step !== 'start' && journal.annotated === undefined;
+}
+
+const FINISH: Action = { do: 'finish' };
+
+/** Chooses the next step toward an API server that runs with the node's file, or says why that has failed. */
+function applyFile(
+  facts: NodeFacts,
+  journal: Journal,
+  plan: NodePlan,
+  around: NodeContext,
+): Action | Failure {
   if (journal.apply === 'reload') return reloadNext(facts, journal, plan, around);
   if (isOld(facts, journal)) return restartNext(facts, journal, around);
-  if (facts.processes.length > 0 && around.ready)
-    return journal.failure === undefined ? { do: 'finish' } : { do: 'finish', failure: journal.failure };
-  // Count from the most recent change to the node.
-  const sinceMs = Math.min(facts.manifest.ageMs, facts.ca?.ageMs ?? Number.POSITIVE_INFINITY);
-  if (sinceMs < plan.readyTimeoutMs)
+  const isRunning = facts.processes.length > 0;
+  if (isRunning && around.ready) return FINISH;
+  if (!isRunning && needsAnnotation(journal)) return { do: 'annotate', journal };
+  // After a rollback there is nothing else to try, so the old CA gets the whole timeout.
+  if (journal.phase === 'forward' && around.isCrashLoop)
+    return { step: 'start', output: 'the API server keeps crashing' };
+  if (sinceChangeMs(facts) < plan.readyTimeoutMs + (journal.annotated === false ? MAX_BACK_OFF_MS : 0))
     return { do: 'wait', phase: 'Starting', reason: 'the API server is not ready yet' };
-  const output = facts.processes.length > 0 ? 'it runs but is not ready' : 'no kube-apiserver is running';
-  return giveUp(facts, journal, { step: 'start', output });
+  const notReady = `it runs but is not ready${inParentheses(around.probeError)}`;
+  return { step: 'start', output: isRunning ? notReady : 'no kube-apiserver is running' };
+}
+
+function needsAnnotation({ phase, annotated }: Journal): boolean {
+  return phase === 'back' && annotated === undefined;
 }
 
 /**
  * Chooses the next step of a reload. The API server reloads the file by itself and reports which version it has loaded.
  * If it rejects the new file, it keeps using the old one.
  */
-function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
+function reloadNext(
+  facts: NodeFacts,
+  journal: Journal,
+  plan: NodePlan,
+  around: NodeContext,
+): Action | Failure {
   const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
-  if (around.ready && around.loaded === wanted)
-    return journal.failure === undefined ? { do: 'finish' } : { do: 'finish', failure: journal.failure };
-  if ((facts.ca?.ageMs ?? 0) < (plan.reload?.timeoutMs ?? RELOAD_TIMEOUT_MS))
+  if (around.ready && around.loaded === wanted) return FINISH;
+  if (!isReloadOverdue(facts, plan))
     return { do: 'wait', phase: 'Reloading', reason: 'its API server has not read the file yet' };
   const output =
     around.loaded === undefined
       ? 'its API server does not report which configuration it uses'
-      : 'its API server is still using a different file. Either it rejected this one (see its log), or it cannot see the change (a file that is mounted on its own is never updated)';
-  return giveUp(facts, journal, { step: 'reload', output });
+      : 'its API server is still using a different file. Either it rejected this one, or it cannot see the change (a file that is mounted on its own is never updated)';
+  return { step: 'reload', output: whyDown(facts, around, 'reload') ?? output };
+}
+
+function isReloadOverdue(facts: NodeFacts, { reload }: NodePlan): boolean {
+  return sinceChangeMs(facts) >= (reload?.timeoutMs ?? RELOAD_TIMEOUT_MS);
 }
 
 /** The timeout for a reload in progress if the spec has since switched to restarts. */
 const RELOAD_TIMEOUT_MS = 180_000;
 
 /** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
-function restartNext(facts: NodeFacts, journal: Journal, around: NodeContext): Action {
-  if (journal.parks >= MAX_PARKS)
-    return giveUp(facts, journal, { step: 'stop', output: 'the old API server did not exit' });
+function restartNext(facts: NodeFacts, journal: Journal, around: NodeContext): Action | Failure {
+  if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.
   if (around.gate !== undefined && (journal.phase === 'forward' || around.ready))
     return { do: 'wait', phase: 'Waiting', reason: around.gate };
+  if (needsAnnotation(journal)) return { do: 'annotate', journal };
   if (!facts.armed) return { do: 'arm' };
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };
 }
 
-/** Rolls back to the old CA once. If that fails too, an operator has to step in. */
-function giveUp(facts: NodeFacts, journal: Journal, failure: NonNullable<Journal['failure']>): Action {
-  if (journal.phase === 'back') {
-    const first = journal.failure;
-    const before = first === undefined ? '' : `; before that: ${first.step}: ${first.output}`;
-    return { do: 'fail', step: failure.step, reason: `${failure.output}, even with the old CA${before}` };
-  }
-  const oldProcesses = facts.processes.map(({ id }) => id);
-  return { do: 'roll-back', journal: { ...journal, phase: 'back', parks: 0, oldProcesses, failure } };
-}
-
-function writeIfNeeded(facts: NodeFacts, journal: Journal): Action | undefined {
-  const present = facts.ca?.hash ?? NO_FILE;
-  if (journal.phase === 'back')
-    return present === journal.previous ? undefined : { do: 'write', which: 'previous' };
-  return present === journal.target ? undefined : { do: 'write', which: 'target' };
+function writeIfNeeded(facts: NodeFacts, { phase, target, previous }: Journal): Action | undefined {
+  const present = hashOnNode(facts);
+  if (phase === 'forward') return present === target ? undefined : { do: 'write', which: 'target' };
+  // Any other content is an operator's repair, which may be all that lets the API server start.
+  const isOurs = present === target || present === NO_FILE;
+  return isOurs && present !== previous ? { do: 'write', which: 'previous' } : undefined;
 }
 
 /** Whether the key file is up to date. No process reads it at run time, so changing it needs no restart. */

@@ -4,6 +4,7 @@ import type { NodeFacts } from './node-facts.ts';
 import { type Action, isUnfinished, type NodeContext, type NodePlan, nextAction } from './node-machine.ts';
 
 const PLAN: NodePlan = {
+  attempt: 'first',
   target: 'new',
   keyTarget: undefined,
   minWaitMs: 20_000,

@@ -43,6 +43,6 @@ test('a command on a closing connection fails once, and cannot crash the process
   });
   const closing = ssh[Symbol.asyncDispose]();
   await assert.rejects(async () => ssh.run('true', '', 1000), { code: 'unavailable' });
-  await assert.rejects(ssh.forward(6443), { code: 'unavailable' });
+  await assert.rejects(ssh.forward('127.0.0.1', 6443), { code: 'unavailable' });
   await closing;
 });

@@ -76,8 +76,8 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
     isOpen: () => open,
     refusesForwarding: () => isProhibited,
     run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, where }),
-    forward: (to) =>
-      forward(client, to, where).catch((error: Error) => {
+    forward: (address, to) =>
+      forward(client, address, to).catch((error: Error) => {
         isProhibited = (error.cause as { reason?: number } | undefined)?.reason === PROHIBITED;
         throw error;
       }),
@@ -143,11 +143,9 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
   });
 }
 
-function forward(client: Client, port: number, where: string): Promise<ClientChannel> {
-  const ask = (opened: ClientCallback) => client.forwardOut('127.0.0.1', 0, '127.0.0.1', port, opened);
-  return new Promise((resolve, reject) =>
-    openChannel(ask, `${where}: nothing is listening on port ${port}`, resolve, reject),
-  );
+function forward(client: Client, host: string, port: number): Promise<ClientChannel> {
+  const ask = (opened: ClientCallback) => client.forwardOut('127.0.0.1', 0, host, port, opened);
+  return new Promise((resolve, reject) => openChannel(ask, 'the node could not connect', resolve, reject));
 }
 
 /** On a connection that is closing, ssh2 throws instead of calling back. */
@@ -157,10 +155,11 @@ function openChannel(
   use: (channel: ClientChannel) => void,
   fail: (error: ColonnadeError) => void,
 ): void {
-  const refuse = (cause: unknown) => fail(new ColonnadeError('unavailable', fault, { cause }));
+  const refuse = (cause: Error) =>
+    fail(new ColonnadeError('unavailable', `${fault}: ${cause.message}`, { cause }));
   try {
     ask((cause, channel) => (cause ? refuse(cause) : use(channel)));
   } catch (cause) {
-    refuse(cause);
+    refuse(cause as Error);
   }
 }

@@ -16,14 +16,18 @@ export type Ssh = AsyncDisposable & {
   /** @throws ColonnadeError `unavailable` if the connection drops or the command times out */
   run(command: string, input: string, timeoutMs: number): Promise<SshResult>;
   /**
-   * Opens a stream to a local port on the node.
+   * Opens a stream from the node to one of its own addresses.
    * @throws ColonnadeError `unavailable`
    */
-  forward(port: number): Promise<Duplex>;
+  forward(host: string, port: number): Promise<Duplex>;
   /** Whether sshd has refused a `forward` because of its configuration. */
   refusesForwarding(): boolean;
   isOpen(): boolean;
 };
+
+export function joinHostPort(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
 
 const MAX_OUTPUT = 1024 * 1024;
 

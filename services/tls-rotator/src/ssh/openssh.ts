@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Duplex } from 'node:stream';
 import { ColonnadeError } from '@colonnade/contracts';
-import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
+import { collect, joinHostPort, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
 import { writeKnownHosts } from './known-hosts.ts';
 
 const CONNECT_MS = 15_000;
@@ -64,8 +64,8 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
       isOpen: () => master.exitCode === null && master.signalCode === null,
       run: (command, input, timeoutMs) =>
         runChild(through([host, command]), { input, timeoutMs, where, giveUp: () => master.kill() }),
-      async forward(to) {
-        const child = through(['-W', `127.0.0.1:${to}`, host]);
+      async forward(address, to) {
+        const child = through(['-W', joinHostPort(address, to), host]);
         const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
         stream.on('close', () => child.kill());
         return stream;

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { annotate } from './annotate.ts';
+
+const KEY = 'example.com/at';
+
+test("adds one line to kubeadm's manifest, and later changes only that line", () => {
+  const manifest = (line: string) =>
+    `# edited by hand\nkind: Pod\nmetadata:\n  annotations:\n${line}    kubeadm.kubernetes.io/endpoint: 192.0.2.1:6443\n  name:   'kube-apiserver'\nspec:\n  containers:\n  - command: [a,b] # kept\n`;
+  const once = annotate(manifest(''), KEY, 'one');
+  assert.equal(once, manifest(`    "${KEY}": "one"\n`));
+  assert.equal(annotate(once, KEY, 'two'), manifest(`    "${KEY}": "two"\n`));
+});
+
+test('keeps JSON valid', () => {
+  for (const indent of [0, 2, '\t'])
+    for (const annotations of [undefined, null, {}, { a: 'b' }, { [KEY]: 'old', z: '' }]) {
+      const text = JSON.stringify({ metadata: { name: 'x', annotations }, spec: {} }, null, indent);
+      assert.deepEqual(JSON.parse(annotate(text, KEY, 'new') ?? ''), {
+        metadata: { name: 'x', annotations: { ...annotations, [KEY]: 'new' } },
+        spec: {},
+      });
+    }
+});
+
+test('handles every way of writing no annotations in YAML, with either line ending', () => {
+  for (const end of ['\n', '\r\n'])
+    for (const none of [
+      '# none',
+      'annotations:',
+      'annotations: # none',
+      'annotations: {}',
+      'annotations: ~',
+    ]) {
+      const text = ['---', 'metadata:', `    ${none}`, '    name: x', ''].join(end);
+      const edited = annotate(text, KEY, 'new') ?? '';
+      assert.deepEqual(parse(edited), { metadata: { name: 'x', annotations: { [KEY]: 'new' } } }, text);
+      assert.equal(edited.includes('\r'), end === '\r\n');
+    }
+});
+
+test('gives up instead of changing anything else', () => {
+  for (const text of [
+    '',
+    'metadata: [',
+    'kind: Pod',
+    'metadata:\n  labels: &both {a: b}\n  annotations: *both\n',
+    'metadata:\n  annotations: &both {a: b}\n  labels: *both\n',
+  ])
+    assert.equal(annotate(text, KEY, 'new'), undefined, text);
+});

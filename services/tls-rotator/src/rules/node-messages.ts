@@ -1,0 +1,63 @@
+// The lasting messages of a stopped rollout. Each says what failed, which CA the node has, and where to look.
+import { type Failure, hashOnNode, type Journal, type NodeFacts } from './node-facts.ts';
+
+export const NO_TIMER =
+  'it has neither systemd nor cron, so nothing would restore the manifest after a reboot. Install cron';
+export const NO_PROOF =
+  'its API server does not report the hash of its authentication configuration. Either it is older than Kubernetes 1.34, it runs without --authentication-config, or tls-rotator is not allowed to read /metrics. Set reload.restartWithoutMetric to restart it instead';
+export const NO_MANIFEST =
+  'the manifest of kube-apiserver is neither in its folder nor parked. Put it back, or correct restart.manifestPath';
+
+/** @returns undefined if no other file defines the API server's pod */
+export function describeRivals({ rivals = [] }: NodeFacts): string | undefined {
+  if (rivals.length === 0) return undefined;
+  const more = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
+  const [defines, it] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
+  return `${rivals.slice(0, 3).join(', ')}${more} ${defines} the same pod as the manifest, so the kubelet may run ${it} instead. Move ${it} out of that folder`;
+}
+
+/** Adds the state that the node was left in to the description of a problem. */
+export function withState(problem: string, facts: NodeFacts): string {
+  const { journal, manifest } = facts;
+  const parked = 'The manifest is still parked in colonnade-tls, next to its own folder';
+  const ca = journal === undefined ? 'The CA on the node was not changed' : describeCa(facts, journal);
+  return sentences(problem, ca, manifest.where === 'parked' ? parked : undefined);
+}
+
+/** Describes a rollback that ended with a ready API server. */
+export function rolledBack(facts: NodeFacts, journal: Journal): Failure {
+  const { step, output } = journal.failure ?? { step: 'start', output: 'the rotation failed' };
+  const state = `${describeCa(facts, journal)}, and the API server is ready`;
+  return { step, output: sentences(output, state, whereToLook(step, facts.savedLog)) };
+}
+
+/** Describes a rollback that did not bring the API server back. */
+export function rollbackFailed(facts: NodeFacts, journal: Journal, { step, output }: Failure): Failure {
+  const first = journal.failure;
+  const before = first === undefined ? '' : `; before that: ${first.step}: ${first.output}`;
+  const problem = `${output}, even with the old CA${before}`;
+  // The name of the current log changes with every crash, and each new message would cause an Event.
+  const logs = facts.logs?.length ? '/var/log/pods/*/kube-apiserver' : undefined;
+  return { step, output: sentences(problem, describeCa(facts, journal), whereToLook(step, logs)) };
+}
+
+function describeCa(facts: NodeFacts, { phase, previous, target }: Journal): string {
+  const present = hashOnNode(facts);
+  if (present === previous) return phase === 'back' ? 'The old CA was restored' : 'The old CA is in place';
+  return present === target
+    ? 'The new CA is still in place'
+    : 'The node has neither the old nor the new CA file';
+}
+
+function whereToLook(step: string, log: string | undefined): string | undefined {
+  if (step === 'stop') return 'Check that the kubelet is running on the node (systemctl status kubelet)';
+  // A refusal already names the file or the flag.
+  if (step === 'look') return undefined;
+  return log === undefined
+    ? "See the API server's log and journalctl -u kubelet on the node"
+    : `See the API server's log in ${log} on the node`;
+}
+
+function sentences(...parts: readonly (string | undefined)[]): string {
+  return parts.filter((part) => part !== undefined).join('. ');
+}
