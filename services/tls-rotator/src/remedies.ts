@@ -41,6 +41,7 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'SourceNotYetValid':
     case 'ExpiresSoon':
     case 'ChainIncomplete':
+    case 'ChainMalformed':
     case 'CABundleExpired':
       return `Have its issuer renew the source, or replace it: ${create} --dry-run=client -o yaml | kubectl replace -f -`;
     case 'SourceForbidden':

@@ -24,6 +24,7 @@ test('a source that only some clients or controllers accept is Ready, and Degrad
   for (const [draft, reason] of [
     [draftOf([], []), 'AsExpected'],
     [draftOf([{ check: 'chain', reason: 'tls.crt may be missing an intermediate' }], []), 'ChainIncomplete'],
+    [draftOf([{ check: 'encoding', reason: 'Go programs cannot parse it' }], []), 'ChainMalformed'],
     [draftOf([{ check: 'dates', reason: 'certificate 1 of the CA bundle expired' }], []), 'CABundleExpired'],
     [draftOf([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
   ] as const) {

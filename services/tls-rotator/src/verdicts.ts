@@ -1,4 +1,5 @@
 import type { RollResult } from './nodes/plan-node.ts';
+import type { CheckName } from './rules/certificates.ts';
 import { COUNTED, type Counts, type SyncResult } from './secrets/sync.ts';
 import { overdueVerdict, servedVerdict } from './served/verdict.ts';
 import type { SourceResult } from './source.ts';
@@ -150,11 +151,16 @@ function degradedVerdict(
   return warningOf(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
 }
 
+const WARNING_REASONS: Partial<Record<CheckName, string>> = {
+  chain: 'ChainIncomplete',
+  encoding: 'ChainMalformed',
+};
+
 /** Finds a problem that does not stop the rotation but breaks some clients. */
 function warningOf(source: PassResult['source'], secrets: PassResult['secrets']): Verdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {
-    const reason = warning.check === 'chain' ? 'ChainIncomplete' : 'CABundleExpired';
+    const reason = WARNING_REASONS[warning.check] ?? 'CABundleExpired';
     return { status: 'True', reason, message: warning.reason };
   }
   const [other] = secrets?.otherType ?? [];

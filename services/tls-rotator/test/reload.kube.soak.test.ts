@@ -52,6 +52,15 @@ describe('API servers that reload their authentication configuration', {
       text,
     )?.[1];
   };
+  /** An API server loads a file only once it can reach the issuer with it, so it rejects every new file meanwhile. */
+  const breakIssuer = () => {
+    const stranger = plane.newMaterial('stranger');
+    plane.issuer.serve({ cert: stranger['tls.crt'], key: stranger['tls.key'] });
+  };
+  const repairIssuer = async () => {
+    const served = await plane.cluster.textsOf('dex');
+    plane.issuer.serve({ cert: served?.['tls.crt'] ?? '', key: served?.['tls.key'] ?? '' });
+  };
 
   test('get the new CA alongside the old one, without a restart', async () => {
     await allTakeFreshTokens(plane);
@@ -76,12 +85,23 @@ describe('API servers that reload their authentication configuration', {
     );
   });
 
+  test('never get a CA that they cannot parse', async () => {
+    const before = await Promise.all(nodes().map(configOn));
+    const good = await plane.cluster.textsOf('ingress');
+    await plane.cluster.setSecret('ingress', plane.newMaterial('negative', '-5'));
+    await until('Degraded', 'True SourceInvalid', /the CA bundle has a negative serial number/u);
+    assert.deepEqual(await Promise.all(nodes().map(configOn)), before);
+    await plane.cluster.setSecret('ingress', { ...good });
+    await until('Ready', 'True Rotated');
+  });
+
   test('are rolled back if they reject the file, and no other node is touched', async () => {
     const [before, other, running] = await Promise.all([configOn(one), configOn(two), pids()]);
     await plane.cluster.change('common', { apiServerOIDC: reload({ timeoutSeconds: 5 }) });
     await until('Ready', 'True Rotated');
     const served = await plane.cluster.textsOf('dex');
-    await plane.cluster.setSecret('ingress', plane.newMaterial('refused by Go', '-5'));
+    breakIssuer();
+    await plane.cluster.setSecret('ingress', plane.newMaterial('rejected'));
     await until('Degraded', 'True RolloutStopped', /^node-1: reload: .*it rejected this one/u);
     assert.equal(await configOn(one), before);
     assert.equal(await loadedOn(one), createHash('sha256').update(before).digest('hex'));
@@ -96,13 +116,15 @@ describe('API servers that reload their authentication configuration', {
     // Change the source first. Changing only the spec would retry the rejected source with the longer timeout.
     await plane.cluster.setSecret('ingress', plane.newMaterial('after that'));
     await plane.cluster.change('common', { apiServerOIDC: reload({ timeoutSeconds: 180 }) });
+    await repairIssuer();
     await until('Ready', 'True Rotated');
     assert.deepEqual(await pids(), running);
   });
 
-  test('move on from a file they will never load to the next source, without a timeout or rollback', async () => {
+  test('move on from a file they do not load to the next source, without a timeout or rollback', async () => {
     const running = await pids();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('refused again', '-6'));
+    breakIssuer();
+    await plane.cluster.setSecret('ingress', plane.newMaterial('rejected again'));
     await waitFor(
       'the first to wait',
       async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Reloading',
@@ -112,6 +134,7 @@ describe('API servers that reload their authentication configuration', {
     const next = plane.newMaterial('meanwhile');
     await plane.cluster.setSecret('ingress', next);
     await waitFor('the next one', async () => (await configOn(one)) !== refused, LIMIT);
+    await repairIssuer();
     await untilRotated(plane, next);
     const steps = rotator.log().filter(({ msg, node }) => msg === 'node step' && node === 'node-1');
     assert.deepEqual(

@@ -2,7 +2,13 @@ import { type Finding, HEALTH_CHECKS, type TlsReport, type Vitals } from '@colon
 import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
-const WARNINGS = new Set(['SourceNotYetValid', 'ChainIncomplete', 'CABundleExpired', 'OtherSecretType']);
+const WARNINGS = new Set([
+  'SourceNotYetValid',
+  'ChainIncomplete',
+  'ChainMalformed',
+  'CABundleExpired',
+  'OtherSecretType',
+]);
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 

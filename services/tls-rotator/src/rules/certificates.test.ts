@@ -3,7 +3,8 @@ import { after, before, describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { type Authority, expiringCa, type Issued, makeCa, runTool } from '../../test/pki.ts';
-import { bundleHolds, checkSource, joinBundles, type SourceMaterial } from './certificates.ts';
+import { bundleHolds, joinBundles } from './bundles.ts';
+import { checkSource, type SourceMaterial } from './certificates.ts';
 
 describe('the source', () => {
   let dir: TempDir;
@@ -51,6 +52,40 @@ describe('the source', () => {
       faults.map((fault) => fault.split(' has explicit')[0]),
       ['pem: certificate 1 of tls.crt', 'key: tls.key'],
     );
+  });
+
+  test('is rejected if Kubernetes would get a CA that it cannot parse', () => {
+    const negative = makeCa(dir.path, 'negative', '-5');
+    const [fault = 'taken'] = faultsOf({ ...good, ca: root.cert + negative.cert });
+    assert.match(
+      fault,
+      /^encoding: certificate 2 of the CA bundle has a negative serial number, so Kubernetes/u,
+    );
+    assert.deepEqual(warningsOf({ crt: good.crt, key: good.key, unusedCa: root.cert + negative.cert }), []);
+  });
+
+  test('is rejected for a chain that Go cannot parse only if an API server depends on it', () => {
+    const key = runTool('openssl', 'ecparam', '-name', 'secp256k1', '-genkey', '-noout');
+    for (const [odd, problem] of [
+      [root.issue('curve', { key }), /certificate 1 of tls.crt uses an elliptic curve other than/u],
+      [root.issue('uri', { names: ['URI:https://example.org./'] }), /malformed subject alternative name/u],
+    ] as const) {
+      const material = { crt: odd.cert, key: odd.key };
+      assert.match(faultsOf({ ...material, ca: root.cert })[0] ?? 'taken', problem);
+      assert.match(warningsOf({ ...material, unusedCa: root.cert })[0] ?? 'none', problem);
+    }
+  });
+
+  test("neither counts nor keeps a node's certificates that its API server cannot use", () => {
+    for (const present of [
+      makeCa(dir.path, 'negative', '-5').cert,
+      other.cert.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE'),
+      `# ${other.cert}`,
+    ]) {
+      assert.equal(joinBundles(root.cert, present), root.cert);
+      assert.ok(!bundleHolds(present, present));
+    }
+    assert.ok(bundleHolds(other.cert.replaceAll('\n', '\r\n'), other.cert));
   });
 
   test('is accepted when complete', () => {

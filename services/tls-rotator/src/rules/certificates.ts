@@ -2,6 +2,8 @@ import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'n
 import { createSecureContext } from 'node:tls';
 import type { ExpiryStages } from '@colonnade/contracts';
 import { stagesOf } from './expiry.ts';
+import { whyGoRefuses } from './go-x509/certificate.ts';
+import { BLOCK, lenientCertificates, writeBlocks, writeBundle, writeCertificates } from './pem.ts';
 
 /** The contents of the source Secret. */
 export type SourceMaterial = {
@@ -48,7 +50,7 @@ export type Fault = {
   /** When the problem will resolve itself, in epoch milliseconds. */
   untilMs?: number;
 };
-export type CheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle';
+export type CheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle' | 'encoding';
 
 const MAX_BYTES = 256 * 1024;
 /** The limit per file. More than this suggests that someone pasted in a whole trust store. */
@@ -57,7 +59,6 @@ const MAX_CERTIFICATES = 64;
 const EXPLICIT_CURVE = Buffer.from('06072a8648ce3d020130', 'hex');
 const NAME_THE_CURVE =
   'has explicit elliptic curve parameters, which Go programs cannot read: use a key with a named curve';
-const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
 
 /**
  * Validates the source and normalizes it for writing. Each problem names the check that failed, and reveals nothing
@@ -82,6 +83,10 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
   }
   const expired = bundle === undefined ? [] : dateFaults(bundle.certificates, 'the CA bundle', nowMs);
   if (bundle !== undefined) faults.push(...bundleFaults(bundle.certificates));
+  // An API server parses the chain too, whenever it connects to the issuer. Without one, other clients may be content.
+  const unparsable = encodingFaults(chain.certificates, 'tls.crt');
+  if (bundle !== undefined)
+    faults.push(...unparsable, ...encodingFaults(bundle.certificates, 'the CA bundle', trusted));
   if (trusted?.length === 0) faults.push(...expired);
   if (faults.length > 0 || leaf === undefined) return { ok: false, faults };
   const written = { crt: writeCertificates(chain.certificates), key: writeBlocks(material.key) };
@@ -99,7 +104,11 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
       chainFingerprint: hashOf(written.crt),
       leafFingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
       caBundle: trusted === undefined ? undefined : writeBundle(trusted),
-      warnings: [...expired, ...(bundle === undefined ? endWarnings(chain.certificates, unusedCa) : [])],
+      warnings: [
+        ...unparsable,
+        ...expired,
+        ...(bundle === undefined ? endWarnings(chain.certificates, unusedCa) : []),
+      ],
     },
   };
 }
@@ -230,6 +239,20 @@ function dateFaults(certificates: readonly X509Certificate[], what: string, nowM
   });
 }
 
+/** @param written the certificates that will be written, because the others can do no harm */
+function encodingFaults(
+  certificates: readonly X509Certificate[],
+  what: string,
+  written = certificates,
+): Fault[] {
+  return certificates.flatMap((certificate, index): Fault[] => {
+    const problem = written.includes(certificate) ? whyGoRefuses(certificate.raw) : undefined;
+    if (problem === undefined) return [];
+    const reason = `certificate ${index + 1} of ${what} ${problem}, so Kubernetes and other Go programs cannot parse it: have it reissued`;
+    return [{ check: 'encoding', reason }];
+  });
+}
+
 function bundleFaults(bundle: readonly X509Certificate[]): Fault[] {
   const noCa = bundle.findIndex((certificate) => !certificate.ca);
   if (noCa < 0) return [];
@@ -246,48 +269,4 @@ function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): bool
 
 function isSelfSigned(certificate: X509Certificate): boolean {
   return isIssuedBy(certificate, certificate);
-}
-
-/** Formats certificates as PEM in the given order, without duplicates. */
-function writeBundle(certificates: readonly X509Certificate[]): string {
-  return writeCertificates([...new Map(certificates.map((c) => [c.fingerprint256, c])).values()]);
-}
-
-function writeCertificates(certificates: readonly X509Certificate[]): string {
-  return certificates.map((certificate) => `${certificate.toString().trim()}\n`).join('');
-}
-
-/** Extracts the PEM blocks and rewraps them at 64 characters, as RFC 7468 specifies. */
-function writeBlocks(text: string): string {
-  const blocks = [...text.matchAll(BLOCK)].map(([block, label]) => {
-    const edge = (word: string) => `-----${word} ${label}-----`;
-    const body = block.slice(edge('BEGIN').length, -edge('END').length).replaceAll(/\s/gu, '');
-    return [edge('BEGIN'), ...(body.match(/.{1,64}/gu) ?? []), edge('END'), ''].join('\n');
-  });
-  return blocks.join('');
-}
-
-/**
- * Combines the new certificates with those currently on a node, new ones first. Unreadable blocks are dropped, because
- * an API server could not read them either.
- */
-export function joinBundles(newBundle: string, present: string): string {
-  const certificates = [newBundle, present].flatMap((text) => lenientCertificates(text));
-  return writeBundle(certificates);
-}
-
-/** Whether `present` contains every certificate in `wanted`. */
-export function bundleHolds(present: string, wanted: string): boolean {
-  const there = new Set(lenientCertificates(present).map((c) => c.fingerprint256));
-  return lenientCertificates(wanted).every((c) => there.has(c.fingerprint256));
-}
-
-function lenientCertificates(text: string): X509Certificate[] {
-  return [...text.matchAll(BLOCK)].flatMap(([block]) => {
-    try {
-      return [new X509Certificate(block)];
-    } catch {
-      return [];
-    }
-  });
 }

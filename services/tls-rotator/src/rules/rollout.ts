@@ -1,4 +1,5 @@
-import { bundleHolds, hashOf, joinBundles } from './certificates.ts';
+import { bundleHolds, joinBundles } from './bundles.ts';
+import { hashOf } from './certificates.ts';
 
 export type NodeView = {
   name: string;

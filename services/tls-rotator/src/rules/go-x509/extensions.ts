@@ -1,0 +1,108 @@
+import { Der, field, group, refuseUnless, TAG } from './der.ts';
+import { checkAlternativeNames, checkConstraint } from './names.ts';
+
+type Rule = { name: string; neverCritical?: true; check(value: Der): void };
+
+const itemsOf = (value: Der, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
+
+/** The extensions that Go looks into, by OID. It accepts any contents in the others. */
+const RULES: Readonly<Record<string, Rule>> = {
+  '2.5.29.14': {
+    name: 'subject key identifier',
+    neverCritical: true,
+    check: (value) => value.read(TAG.octets),
+  },
+  '2.5.29.15': { name: 'key usage', check: (value) => value.bits() },
+  '2.5.29.17': {
+    name: 'subject alternative names',
+    check: (value) => checkAlternativeNames(value.read(TAG.sequence)),
+  },
+  '2.5.29.19': {
+    name: 'basic constraints',
+    check(value) {
+      const fields = value.read(TAG.sequence);
+      fields.flag();
+      if (fields.isAt(TAG.integer)) refuseUnless(fields.int64() >= 0n, 'has a negative path length');
+    },
+  },
+  '2.5.29.30': {
+    name: 'name constraints',
+    check(value) {
+      const fields = value.read(TAG.sequence);
+      const subtrees = [0, 1].flatMap((number) => fields.optional(group(number))?.list(TAG.sequence) ?? []);
+      value.expect(value.isEmpty && fields.isEmpty);
+      refuseUnless(subtrees.length > 0, 'has empty name constraints');
+      for (const subtree of subtrees) checkConstraint(subtree);
+    },
+  },
+  '2.5.29.31': {
+    name: 'CRL distribution points',
+    check(value) {
+      for (const point of itemsOf(value)) {
+        const names = point.optional(group(0))?.read(group(0));
+        while (names?.isAt(field(6))) names.any();
+      }
+    },
+  },
+  '2.5.29.32': {
+    name: 'certificate policies',
+    check(value) {
+      const ids = itemsOf(value).map((policy) => policy.oid({ isLimited: false }));
+      refuseUnless(new Set(ids).size === ids.length, 'lists a certificate policy twice');
+    },
+  },
+  '2.5.29.33': {
+    name: 'policy mappings',
+    check(value) {
+      for (const pair of itemsOf(value)) {
+        pair.read(TAG.oid);
+        pair.read(TAG.oid);
+      }
+    },
+  },
+  '2.5.29.35': {
+    name: 'authority key identifier',
+    neverCritical: true,
+    check: (value) => value.read(TAG.sequence).optional(field(0)),
+  },
+  '2.5.29.36': {
+    name: 'policy constraints',
+    check(value) {
+      const fields = value.read(TAG.sequence);
+      for (const tag of [field(0), field(1)]) if (fields.isAt(tag)) fields.int64(tag);
+    },
+  },
+  '2.5.29.37': {
+    name: 'extended key usage',
+    check(value) {
+      const usages = value.read(TAG.sequence);
+      while (!usages.isEmpty) usages.oid();
+    },
+  },
+  '2.5.29.54': { name: 'limit on anyPolicy', check: (value) => value.int64() },
+  '1.3.6.1.5.5.7.1.1': {
+    name: 'authority information access',
+    neverCritical: true,
+    check(value) {
+      for (const access of itemsOf(value)) {
+        access.oid();
+        access.optional(field(6));
+      }
+    },
+  },
+};
+
+export function checkExtensions(extensions: Der): void {
+  const seen = new Set<string>();
+  for (const extension of extensions.list(TAG.sequence)) {
+    const id = extension.oid();
+    const isCritical = extension.flag();
+    const { rest } = extension.read(TAG.octets);
+    refuseUnless(!seen.has(id), `has the extension ${id} twice`);
+    seen.add(id);
+    const rule = RULES[id];
+    if (rule === undefined) continue;
+    refuseUnless(!(isCritical && rule.neverCritical), `marks its ${rule.name} as critical`);
+    rule.check(new Der(rest, rule.name));
+  }
+}

@@ -1,0 +1,102 @@
+import { isUtf8 } from 'node:buffer';
+import { isIP, isIPv6 } from 'node:net';
+import { type Der, field, refuseUnless, TAG } from './der.ts';
+
+type Rules = Readonly<Record<number, (value: Der) => boolean>>;
+
+const [EMAIL, DNS, URI, IP] = [field(1), field(2), field(6), field(7)];
+
+const isAscii = ({ text }: Der) => /^\p{ASCII}*$/u.test(text);
+
+/** The string types that Go supports in a subject or issuer, by tag. */
+const STRINGS: Rules = {
+  12: ({ rest }) => isUtf8(rest),
+  18: ({ text }) => /^[\d ]*$/u.test(text),
+  19: ({ text }) => /^[A-Za-z\d '()+,\-./:=?*&]*$/u.test(text),
+  20: () => true,
+  22: isAscii,
+  30: ({ rest }) => rest.length % 2 === 0 && isBasicPlane(Buffer.from(rest).swap16().toString('utf16le')),
+};
+
+const ALTERNATIVE_NAMES: Rules = {
+  [EMAIL]: isAscii,
+  [DNS]: isAscii,
+  [URI]: ({ text }) => isUri(text),
+  [IP]: ({ rest }) => rest.length === 4 || rest.length === 16,
+};
+
+const CONSTRAINTS: Rules = {
+  [EMAIL]: (value) =>
+    isAscii(value) && (value.text.includes('@') ? isMailbox(value.text) : isDomainSuffix(value.text)),
+  [DNS]: ({ text }) => isDomainSuffix(text),
+  [URI]: ({ text }) => isDomainSuffix(text) && (isIP(text) === 0 || text.includes('%')),
+  [IP]: ({ rest }) => (rest.length === 8 || rest.length === 32) && isMask(rest.subarray(rest.length / 2)),
+};
+
+/** Checks the subject or the issuer. */
+export function checkName(certificate: Der, part: string): void {
+  for (const attributes of certificate.read(TAG.sequence, part).list(TAG.set)) {
+    for (const attribute of attributes.list(TAG.sequence)) {
+      attribute.oid();
+      const { tag, body } = attribute.any();
+      refuseUnless(tag in STRINGS, `has an unsupported string type in its ${part}`);
+      refuseUnless(
+        STRINGS[tag]?.(body) === true,
+        `has a character in its ${part} that the string's type forbids`,
+      );
+    }
+  }
+}
+
+export function checkAlternativeNames(names: Der): void {
+  while (!names.isEmpty) {
+    const { tag, body } = names.any();
+    refuseUnless(ALTERNATIVE_NAMES[tag]?.(body) ?? true, 'has a malformed subject alternative name');
+  }
+}
+
+export function checkConstraint(subtree: Der): void {
+  const { tag, body } = subtree.any();
+  refuseUnless(CONSTRAINTS[tag]?.(body) ?? true, 'has a malformed name constraint');
+}
+
+function isBasicPlane(text: string): boolean {
+  return !/[\p{Surrogate}\p{Noncharacter_Code_Point}\u{10000}-\u{10ffff}]/u.test(text);
+}
+
+function isMask(bytes: Buffer): boolean {
+  return /^1*0*$/u.test([...bytes].map((byte) => byte.toString(2).padStart(8, '0')).join(''));
+}
+
+function isDomain(text: string): boolean {
+  return text === '' || text.split('.').every((label) => /^[!-~]+$/u.test(label));
+}
+
+function isDomainSuffix(text: string): boolean {
+  return isDomain(text.replace(/^\.(?=.)/su, ''));
+}
+
+function isMailbox(text: string): boolean {
+  const quoted = /^"(?:[^\0\t\n\r"\\]|\\[^\0\n\r])*"@(.*)$/su.exec(text);
+  if (quoted !== null) return isDomain(quoted[1] ?? '');
+  const [, local = '', domain = ''] = /^((?:[\w!#$%&'*+\-/=?^`{|}~.]|\\.)+)@(.*)$/su.exec(text) ?? [];
+  return !local.replaceAll(/\\(.)/gsu, '$1').split('.').includes('') && isDomain(domain);
+}
+
+const hasValidEscapes = (text: string) => !/%(?![\da-f]{2})/iu.test(text);
+
+/** Follows Go's `net/url`, which accepts and refuses other strings than `URL` does. */
+function isUri(text: string): boolean {
+  const parts = /^(?:([a-z][a-z\d+.-]*):)?([^?#]*)[^#]*(.*)$/isu.exec(text) ?? [];
+  const [, scheme = '', rest = '', fragment = ''] = parts;
+  if (!/^[ -"$-~]*(?:#\p{ASCII}*)?$/u.test(text) || !hasValidEscapes(fragment)) return false;
+  if (!rest.startsWith('/')) return scheme !== '' || (!/^[^/]*:/u.test(rest) && hasValidEscapes(rest));
+  const [, user = '', host = ''] = /^\/\/(?:([^/]*)@)?([^/]*)/u.exec(rest) ?? [];
+  return hasValidEscapes(rest) && /^[\w\-.:~!$&'()*+,;=%@]*$/u.test(user) && isUriHost(host, scheme);
+}
+
+function isUriHost(host: string, scheme: string): boolean {
+  if (!isDomain(host) || !/^(?:[\w\-.~!$&'()*+,;=:[\]<>"]|%25)*$/u.test(host)) return false;
+  if (host.includes('[')) return isIPv6(/^\[([^[%]*)(?:%25[^[]+)?\](?::\d*)?$/u.exec(host)?.[1] ?? '');
+  return /^https?$/iu.test(scheme) ? /^[^:]*(?::\d*)?$/u.test(host) : /^[^:]*$|:\d*$/u.test(host);
+}

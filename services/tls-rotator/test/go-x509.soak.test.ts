@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import path from 'node:path';
+import { describe, test } from 'node:test';
+import { rootCertificates } from 'node:tls';
+import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
+import { createRandom } from '../../../test/support/random.ts';
+import { seed } from '../../../test/support/seed.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { whyGoRefuses } from '../src/rules/go-x509/certificate.ts';
+import { makeSamples, mutate } from './odd-certificates.ts';
+
+const CASES = 30_000;
+
+const skip = skipWithoutGo();
+// Build outside the test, because on a slow machine the build takes longer than the test timeout.
+const program = skip ? '' : await buildGo(path.join(import.meta.dirname, 'go-x509'));
+
+/** Asserts that we refuse the same certificates as Go. @returns how many both accept */
+function compare(certificates: readonly Buffer[]): number {
+  const lines = certificates.map((der) => der.toString('base64'));
+  const output = execFileSync(program, { input: `${lines.join('\n')}\n`, maxBuffer: 2 ** 26 });
+  const theirs = output.toString().trim().split('\n');
+  assert.equal(theirs.length, certificates.length);
+  const differences = certificates.flatMap((der, index) => {
+    const ours = whyGoRefuses(der) ?? 'ok';
+    return (ours === 'ok') === (theirs[index] === 'ok')
+      ? []
+      : [{ ours, go: theirs[index], der: lines[index] }];
+  });
+  assert.deepEqual(differences.slice(0, 5), []);
+  return theirs.filter((answer) => answer === 'ok').length;
+}
+
+describe(`the rules for certificates against Go, seed ${seed}`, { skip }, () => {
+  test('accept the public root CAs', () => {
+    assert.ok(compare(rootCertificates.map((pem) => new X509Certificate(pem).raw)) > 100);
+  });
+
+  test(`refuse the same of ${CASES} altered certificates`, async () => {
+    await using dir = await tempDir('go-x509');
+    const { pick } = createRandom(seed);
+    const samples = makeSamples(dir.path);
+    assert.equal(compare(samples), samples.length - 2, 'all but secp256k1 and explicit parameters');
+    const accepted = compare(Array.from({ length: CASES }, () => mutate(pick(samples), pick)));
+    assert.ok(accepted > CASES / 20 && accepted < CASES / 2, `${accepted} accepted`);
+  });
+});
