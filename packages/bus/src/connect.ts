@@ -5,6 +5,7 @@ import { connect, errors, type NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
 import { PINGS } from './pings.ts';
+import { withIdentityCheck } from './server-identity.ts';
 import { orderServers, parseServer } from './server-order.ts';
 
 export type BusOptions = {
@@ -65,7 +66,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ignoreClusterUpdates: false,
       // Skip the two stack traces that the client captures for each request, because our errors have their own.
       noAsyncTraces: true,
-      ...tlsOf(servers, options.caFile),
+      ...tlsOf(servers, options),
     });
   } catch (thrown) {
     throw new ColonnadeError('bus_unavailable', describeConnectError(thrown, options, timeout), {
@@ -86,9 +87,9 @@ function describeConnectError(thrown: unknown, { servers, user }: BusOptions, li
 }
 
 /** These options reject a server without TLS, so that an attacker cannot downgrade the connection. */
-function tlsOf(servers: readonly string[], caFile: string | undefined) {
-  if (caFile !== undefined) return { tls: { caFile } };
-  return servers.every(isOnThisHost) ? {} : { tls: {} };
+function tlsOf(servers: readonly string[], { caFile, logger }: BusOptions) {
+  if (caFile === undefined && servers.every(isOnThisHost)) return {};
+  return { tls: withIdentityCheck(caFile === undefined ? {} : { caFile }, logger) };
 }
 
 function isOnThisHost(server: string): boolean {

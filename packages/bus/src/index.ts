@@ -34,6 +34,7 @@ export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
 export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
+export { withIdentityCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
 export { findUnstored } from './unanswered.ts';

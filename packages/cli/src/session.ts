@@ -95,14 +95,14 @@ export function createSession(
       createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
     async inspector(limitMs) {
       const { url, nkeySeed, caFile } = busSettings(env, chosen);
-      const silent = { info: () => {}, warn: () => {}, error: () => {} };
+      const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);
       // Import lazily, because most commands don't need a NATS client.
       const { connectInspector } = await import('@colonnade/bus');
       return await connectInspector({
         servers: url,
         nkeySeed,
         name: 'colonnade',
-        logger: silent,
+        logger: { info: () => {}, warn, error: () => {} },
         ...(limitMs && { limitMs }),
         caFile,
       });

@@ -72,7 +72,8 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
 function serverFiles(site: Installation, part: NatsPart, host: string, config: string): Files {
   const { secrets, description } = site;
   const dir = configDir(part);
-  // The NATS client expects "localhost" in the certificate when it connects to a server by IP address.
+  // At an IP address, nats.js expects "localhost" in the certificate. Our releases up to 0.4.0 need that name during an
+  // upgrade or a rollback, and so do other people's clients of the exchange.
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),

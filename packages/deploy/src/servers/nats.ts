@@ -1,4 +1,4 @@
-import { connectBus, connectInspector, exchangeUser } from '@colonnade/bus';
+import { connectBus, connectInspector, exchangeUser, withIdentityCheck } from '@colonnade/bus';
 import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
@@ -34,7 +34,7 @@ export async function withNats<T>(
     servers: host === undefined ? serversOf(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
-    tls: { ca: site.secrets.get('ca.crt') },
+    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, QUIET),
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   });
@@ -97,7 +97,7 @@ export async function removePeer(
     servers: `${spare}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(seed),
     inboxPrefix: `_INBOX.${user}`,
-    tls: { ca: site.secrets.get('ca.crt') },
+    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, QUIET),
     timeout: 5000,
     reconnect: false,
   });

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { connectBus, createUserNkey } from '@colonnade/bus';
+import { findNatsServer, startChild } from '@colonnade/embedded/servers';
+import { cliProgram } from '../support/bundles.ts';
+import { makeAuthority } from '../support/certificates.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipWithout } from '../support/servers.ts';
+import { type TempDir, tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === '::1'),
+);
+
+describe("the name in a NATS server's certificate", { skip: await skipWithout('nats') }, () => {
+  const { seed, publicKey } = createUserNkey();
+  let dir: TempDir;
+  let ca: Awaited<ReturnType<typeof makeAuthority>>;
+  before(async () => {
+    dir = await tempDir('identity');
+    ca = await makeAuthority(dir.path, 'ca');
+  });
+  after(() => dir[Symbol.asyncDispose]());
+
+  async function serve(address: string, names: string[], more = '') {
+    const port = await freePort();
+    const { certFile, keyFile } = await ca.issue(`nats-${port}`, names);
+    const [config, logFile] = [path.join(dir.path, `${port}.conf`), path.join(dir.path, `${port}.log`)];
+    await writeFile(
+      config,
+      `listen: "${address}:${port}"
+tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }
+authorization { users: [{ nkey: ${publicKey} }], timeout: 30 }
+${more}`,
+    );
+    const { path: command } = await findNatsServer({ report: () => {} });
+    const child = await startChild({ command, args: ['-c', config], logFile, stopSignal: 'SIGKILL' });
+    await waitFor('nats-server', async () => (await readFile(logFile, 'utf8')).includes('Server is ready'));
+    return Object.assign(child, { url: `tls://${address}:${port}` });
+  }
+
+  async function connectTo(servers: string, hostName = 'elsewhere') {
+    const logged: string[] = [];
+    const log = (fields: { status?: string }, message: string) => logged.push(fields.status ?? message);
+    const logger = { info: log, warn: log, error: log };
+    const login = { user: 'operator', nkeySeed: seed, name: 'test' } as const;
+    const bus = await connectBus({ ...login, servers, caFile: ca.certFile, hostName, logger });
+    return Object.assign(bus, { logged });
+  }
+
+  test('may be the IP address in the URL', async () => {
+    await using nats = await serve('127.0.0.2', ['IP:127.0.0.2']);
+    await using bus = await connectTo(nats.url);
+    assert.deepEqual([bus.isConnected(), bus.logged], [true, []]);
+  });
+
+  test('may be the IPv6 address in the URL', { skip: !hasIpv6 && 'no IPv6 loopback' }, async () => {
+    await using nats = await serve('[::1]', ['IP:::1']);
+    await using bus = await connectTo(nats.url);
+    assert.deepEqual([bus.isConnected(), bus.logged], [true, []]);
+  });
+
+  test('may not be the address of another server, even one in the list', async () => {
+    await using nats = await serve('127.0.0.2', ['IP:127.0.0.3']);
+    const absent = `tls://127.0.0.3:${await freePort()}`;
+    await assert.rejects(connectTo(`${absent},${nats.url}`, '127.0.0.3'), {
+      code: 'bus_unavailable',
+      message: /its certificate is not for 127\.0\.0\.2 but for IP Address:127\.0\.0\.3/u,
+    });
+  });
+
+  test('must be the host name in the URL, and not the address that it resolves to', async () => {
+    await using nats = await serve('127.0.0.1', ['IP:127.0.0.1', 'DNS:other.test']);
+    await assert.rejects(connectTo(nats.url.replace('127.0.0.1', 'localhost')), { message: /altnames/u });
+  });
+
+  test('may still be localhost at an IP address, with a warning in services and the CLI', async () => {
+    const warning = /The certificate of NATS at 127\.0\.0\.2 is accepted only because it names localhost/u;
+    await using nats = await serve('127.0.0.2', ['DNS:localhost']);
+    await using bus = await connectTo(nats.url);
+    assert.match(bus.logged.join(), warning);
+    const keyFile = path.join(dir.path, 'operator.nk');
+    await writeFile(keyFile, seed, { mode: 0o600 });
+    const env = {
+      HOME: dir.path,
+      COLONNADE_NATS_URL: nats.url,
+      COLONNADE_NATS_CA_FILE: ca.certFile,
+      COLONNADE_NATS_NKEY_FILE: keyFile,
+    };
+    // The command itself fails, because no tls-rotator is running.
+    await assert.rejects(promisify(execFile)(process.execPath, [cliProgram(), 'tls', 'status'], { env }), {
+      stderr: warning,
+    });
+  });
+
+  test('is checked against the address of an advertised server after a reconnect', async () => {
+    const route = await freePort();
+    const cluster = (fields: string) => `cluster { name: test, ${fields} }`;
+    await using first = await serve('127.0.0.2', ['IP:127.0.0.2'], cluster(`listen: "127.0.0.1:${route}"`));
+    const joining = cluster(`listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:${route}"]`);
+    await using second = await serve('127.0.0.3', ['IP:127.0.0.3'], joining);
+    await waitFor('the first server to advertise the second', async () =>
+      (await greetingOf(first.url)).includes(new URL(second.url).host),
+    );
+    await using bus = await connectTo(first.url);
+    first.signal('SIGKILL');
+    await waitFor('the second server', () => bus.logged.includes('reconnect'));
+    assert.deepEqual(bus.logged, ['disconnect', 'reconnect']);
+  });
+});
+
+/** NATS lists the servers of its cluster in plaintext, before TLS starts. */
+async function greetingOf(url: string): Promise<string> {
+  const { hostname, port } = new URL(url);
+  const socket = connect(Number(port), hostname);
+  const [greeting] = await once(socket, 'data').finally(() => socket.destroy());
+  return String(greeting);
+}
