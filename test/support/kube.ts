@@ -31,8 +31,8 @@ export type Kube = AsyncDisposable & {
     where: string,
     options?: { body?: Value | string; token?: string | null; type?: string },
   ): Promise<{ status: number; value: Value }>;
-  /** Stops the API server gracefully, so that its audit backends flush. */
-  stopApiserver(): Promise<void>;
+  /** Stops the API server gracefully, so that its audit backends flush. An open watch makes it use all of `limitMs`. */
+  stopApiserver(limitMs?: number): Promise<void>;
   /** Starts a new process on the same port, with no memory of earlier watches. */
   restartApiserver(): Promise<void>;
 };
@@ -78,7 +78,7 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
     ca: await readFile(certificate, 'utf8'),
     auditLog,
     call,
-    stopApiserver: async () => void (await apiserver.stop(60_000)),
+    stopApiserver: async (limitMs = 60_000) => void (await apiserver.stop(limitMs)),
     async restartApiserver() {
       // With a watch open, a graceful shutdown would take a full minute.
       await apiserver.stop(1000);

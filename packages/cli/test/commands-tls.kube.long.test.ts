@@ -16,7 +16,7 @@ import {
 } from '../../../services/tls-rotator/test/support.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
-import { startKube } from '../../../test/support/kube.ts';
+import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -29,13 +29,14 @@ const skip = (await skipWithoutKube()) || (await skipWithout('nats'));
 describe('commands that query tls-rotator', { skip }, () => {
   const owned = new AsyncDisposableStack();
   let cluster: Cluster;
+  let kube: Kube;
   let bus: RealBus;
   let cli: Cli;
   let rotator: Rotator;
   before(async () => {
     const dir = owned.use(await tempDir('cli-tls'));
     bus = owned.use(await startRealBus());
-    const kube = owned.use(await startKube());
+    kube = owned.use(await startKube());
     await applyManifests(kube.call);
     cluster = createCluster(kube.call);
     const ca = makeCa(dir.path, 'ca');
@@ -101,6 +102,24 @@ describe('commands that query tls-rotator', { skip }, () => {
   test('an unknown IngressTLS exits with 3', async () => {
     for (const words of [['status'], ['plan']])
       assert.equal((await cli.pipe(['tls', ...words, 'nobody'])).code, 3, words.join());
+  });
+
+  test('status and health say that they are out of date while Kubernetes is down', async () => {
+    await using health = await startHealthApi(bus);
+    await kube.stopApiserver(1000);
+    const { code, stdout, stderr } = await cli.pipe(['tls', 'status', 'common']);
+    assert.equal(code, 8, stderr);
+    assert.match(stdout, /Rotated/u);
+    assert.match(
+      stderr,
+      /may be out of date, because tls-rotator cannot read the current state from Kubernetes/u,
+    );
+    assert.match(
+      (await cli.pipe(['tls', 'status', '--json'])).stdout,
+      /"outdated": ?"tls-rotator cannot read/u,
+    );
+    assert.equal((await cli.pipe(['tls', 'status', 'nobody'])).code, 6, 'it may exist by now');
+    await health.untilNamed('unknown', /current state of the rotations.*cannot reach Kubernetes/u);
   });
 
   test('status reports a stopped rotator only if one is expected, and tls reports that none responds', async () => {

@@ -100,18 +100,24 @@ export const zTlsReport = z.strictObject({
 export type TlsReport = z.infer<typeof zTlsReport>;
 
 /**
- * Returns the status of one IngressTLS or all of them. Errors: `not_found`, `unavailable` (the resources have not been
- * listed yet).
+ * Returns the status of one IngressTLS or all of them. Errors: `not_found`, `unavailable` (Kubernetes cannot be read, and
+ * that IngressTLS has not been seen before).
  */
 export const tlsStatus = defineEndpoint({
   subject: subjectOf('tls', 'status'),
   server: 'tls-rotator',
   callers: ['operator', 'pillar-api'],
-  request: z.strictObject({ name: zTlsName.optional(), served: z.boolean().optional() }),
+  request: z.strictObject({
+    name: zTlsName.optional(),
+    served: z.boolean().optional(),
+    outdated: z.boolean().optional(),
+  }),
   response: z.strictObject({
-    /** The holder of the Lease. Null if there is no leader, in which case nothing is rotated. */
+    /** The holder of the Lease. Null if there is none, so that nothing is rotated, or if Kubernetes cannot be read. */
     leader: z.string().nullable(),
     items: z.array(zTlsReport),
+    /** Why `items` is only the last known state. Included only on request, because older callers reject the field. */
+    outdated: z.string().optional(),
   }),
 });
 

@@ -10,6 +10,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { readConfirmedSource } from './confirmation.ts';
+import { readCurrentIngresses } from './kube/current-ingresses.ts';
 import { dropCountsFrom, keepsOldCa, type PassDeps, servedSince, syncJobFor } from './pass.ts';
 import { dropAt } from './rules/rollout.ts';
 import type { Source } from './source.ts';
@@ -22,15 +23,19 @@ type RouteDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'rol
 
 /** Creates the read-only routes that operators call over the bus. Any replica can answer them. */
 export function createRoutes(deps: RouteDeps): Route[] {
-  const { watches, leader } = deps;
+  const { client, watches, leader } = deps;
   return [
-    route(tlsStatus, async ({ name, served }) => {
-      const all = [...watches.ingresses.entries()].map(([, ingress]) => ingress);
-      const found = name === undefined ? all : [findIngress(deps, name)];
+    route(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
+      const { ingresses, outdated } = await readCurrentIngresses(client, watches.ingresses);
+      const found = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
+      if (name !== undefined && found.length === 0)
+        throw outdated === undefined ? notFound(name) : new ColonnadeError('unavailable', outdated);
       const items = found
         .map((one) => ({ ...reportOf(one), ...(served ? { served: servedBy(one) } : {}) }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
-      return { leader: leader() ?? null, items };
+      if (outdated === undefined) return { leader: leader() ?? null, items };
+      // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
+      return { leader: null, items, ...(wantsReason ? { outdated } : {}) };
     }),
     route(tlsPlan, async ({ name }) => planPass(findIngress(deps, name), deps)),
   ];
@@ -135,8 +140,12 @@ function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): Ingr
       'tls-rotator has not yet loaded its resources from the API server',
     );
   const found = watches.ingresses.get(name);
-  if (found === undefined) throw new ColonnadeError('not_found', `there is no IngressTLS ${name}`);
+  if (found === undefined) throw notFound(name);
   return found;
+}
+
+function notFound(name: string): ColonnadeError {
+  return new ColonnadeError('not_found', `there is no IngressTLS ${name}`);
 }
 
 /**

@@ -12,7 +12,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Output } from '../terminal/output.ts';
 
-/** A short timeout is enough, because the rotator answers from memory. */
+/** A short timeout is enough, because the rotator answers from memory if Kubernetes is slow. */
 const STATUS_MS = 5000;
 /** Allows for the 15 s that the rotator waits for an unresponsive node. */
 const PLAN_MS = 45_000;
@@ -55,7 +55,7 @@ export const TLS = [
     path: 'tls status',
     summary: 'show the status of every IngressTLS, or of one and its nodes',
     details:
-      'Requires the key of the NATS user "operator"; see "login --help". Exits with 8 if an IngressTLS is not Ready, or if no tls-rotator is the leader.',
+      'Requires the key of the NATS user "operator"; see "login --help". Exits with 8 if an IngressTLS is not Ready, if no tls-rotator is the leader, or if the status may be out of date because Kubernetes cannot be reached.',
     args: { name: { help: 'name of an IngressTLS', optional: true } },
     examples: [
       ['tls status', 'all of them, one line each'],
@@ -65,21 +65,28 @@ export const TLS = [
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
       const which = name === undefined ? {} : { name };
-      const found = await inspector
-        .ask(tlsStatus, { ...which, served: true }, startCall(STATUS_MS))
-        .catch((thrown) => {
-          // Older versions of tls-rotator reject `served`.
-          if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
-          return inspector.ask(tlsStatus, which, startCall(STATUS_MS));
-        });
-      const { leader, items } = found;
+      const ask = (extras: { served?: true; outdated?: true }) =>
+        inspector.ask(tlsStatus, { ...which, ...extras }, startCall(STATUS_MS));
+      // Older versions of tls-rotator reject the fields that they don't know.
+      const orWith = (extras: { served?: true }) => (thrown: unknown) => {
+        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        return ask(extras);
+      };
+      const found = await ask({ served: true, outdated: true })
+        .catch(orWith({ served: true }))
+        .catch(orWith({}));
+      const { leader, items, outdated } = found;
       const { out } = session;
       if (session.json) await out.json(fromPlain(found));
       else {
         const [only] = items;
         if (name !== undefined && only !== undefined) await showOne(out, only);
         else await showAll(out, items);
-        if (leader === null) out.note('no tls-rotator is the leader, so nothing is rotated');
+        if (outdated !== undefined)
+          out.note(
+            `warning: this status may be out of date, because ${outdated}. Check the API servers and tls-rotator's log`,
+          );
+        else if (leader === null) out.note('no tls-rotator is the leader, so nothing is rotated');
       }
       return leader !== null && items.every(isReady) ? EXIT.ok : EXIT.differs;
     },

@@ -227,7 +227,7 @@ async function examineIngressCertificates(
   const findings = [...items.flatMap((one) => judgeSourceEnd(one, vitals)), ...items.map(judgeRotation)];
   if (leader !== null) return findings;
   const detail =
-    'No tls-rotator leads, so nothing is rotated and their status may be outdated. Check its log.';
+    'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
   return [...findings, unknownState('the current state of the rotations', detail, ['tls-rotator'])];
 }
 
