@@ -177,7 +177,7 @@ export async function createPillarApi(
     lifecycle,
     createGate: (parts) => createGate({ ...parts, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
-    checkSyntax: createSyntaxCheck(bus, store),
+    checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>
       describeWrite(
         { store, references, logFailure: (error) => events.jobFailed('countMinions', error) },

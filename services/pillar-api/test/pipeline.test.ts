@@ -5,7 +5,8 @@ import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade
 import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { auditedChange } from '../src/bulk/report.ts';
+import { recordOf } from '../src/bulk/planned.ts';
+import { auditOf } from '../src/estate/audit-changes.ts';
 import type { Door } from '../src/estate/pipeline-types.ts';
 import { refuses } from '../src/pipeline/doors.ts';
 import { serveHooks } from './deletion-hooks.ts';
@@ -871,16 +872,13 @@ describe('the audit records of an apply', () => {
   test('name both ends of a move in the files', () => {
     const place = { tgtType: 'root', tgtId: '', pillarenv: 'base', name: 'new' } as const;
     const change = { kind: 'pillar.move', pid: 'p', expectTick: 1, place, value: 1 } as const;
-    const former = { formerScope: 'dev', formerName: 'old' };
-    assert.deepEqual(
-      auditedChange({ kind: 'pillar', key: '', scope: 'base', change, ...former }).annotations,
-      {
-        'colonnade/from-scope': 'dev',
-        'colonnade/from-name': 'old',
-        'colonnade/to-scope': 'base',
-        'colonnade/to-name': 'new',
-      },
-    );
+    const stored = { ...place, pid: 'p', pillarenv: 'dev', name: 'old', value: 1, isSecret: false };
+    assert.deepEqual(auditOf(recordOf({ change, stored }))?.annotations, {
+      'colonnade/from-scope': 'dev',
+      'colonnade/from-name': 'old',
+      'colonnade/to-scope': 'base',
+      'colonnade/to-name': 'new',
+    });
   });
 
   test("keep the caller's own reason if the apply is refused", async () => {

@@ -103,8 +103,12 @@ export async function propose(parts: DraftParts, draft: Draft): Promise<Proposal
  * Refuses a proposal that an approver could not review in full.
  * @throws ColonnadeError `too_large` | `unprocessable`
  */
-export function checkReadable({ content, more }: Offered, text: string, rows: readonly ChangeRow[]): void {
-  if (content.mutations.some(({ kind }) => /^(?:task|template|service)\./u.test(kind))) {
+export function checkReadable(
+  { records, more }: Pick<Offered, 'records' | 'more'>,
+  text: string,
+  rows: readonly ChangeRow[],
+): void {
+  if (records.some(({ kind }) => kind === 'task' || kind === 'template' || kind === 'service')) {
     const why =
       'a proposal cannot contain tasks, templates or services. Nothing was written: import them separately';
     throw new ColonnadeError('unprocessable', why, { field: 'propose' });

@@ -1,4 +1,5 @@
 // The facts that an approval covers: which protected minion gets what.
+
 import { createHash, hash } from 'node:crypto';
 import { type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
 import {
@@ -21,6 +22,8 @@ import type { Change, Outcome } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { readRule } from '../minions/membership/rule.ts';
 import { keyOf } from '../minions/reach.ts';
+import { withRuled } from '../pipeline/evaluate.ts';
+import { movesMinions } from '../pipeline/records.ts';
 import { findGains } from './gains.ts';
 import { createSecretIds } from './secret-ids.ts';
 
@@ -84,17 +87,16 @@ export async function previewFacts(
   const watch = watchFor(changed, (covering) => covering.flat().length > 0);
   const watched: WatchedChange = { ...change, watch };
   const outcome = await estate.preview(watched);
-  const mutations = [...outcome.mutations, ...outcome.ruled.mutations];
+  const { mutations, records } = withRuled(outcome);
   const unguarded: string[] = [];
-  if (protections.length > 0 && mutations.some(({ kind }) => /^(?:minion|collection)\./u.test(kind))) {
+  if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
     const enters = watchFor(entering, ([before, after]) => after.some((id) => !before.includes(id)));
     const members = await findWholePillars(store, references, mutations, enters);
     unguarded.push(...members.map(({ minion }) => minionEnv(minion.id, minion.master)));
   }
 
-  const movesMinions = mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind));
   const gains =
-    protections.length > 0 && movesMinions
+    protections.length > 0 && movesMinions(records)
       ? await findGains(store, protections, mutations, watch, secretIds)
       : undefined;
 

@@ -18,7 +18,6 @@ import { endOfTrial, orHeld } from '../estate/held.ts';
 import { type Attempt, type Gate, NoEmergency, Waiting } from '../estate/pipeline-types.ts';
 import { annotate, noteResult } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
-import { compareRecords } from '../pipeline/records.ts';
 import { describeChanges } from './describe.ts';
 import { type DraftParts, draftProposal, propose } from './draft.ts';
 import { heldMessage } from './held-message.ts';
@@ -56,7 +55,7 @@ export function createGate(estate: DraftParts): Gate {
       throw new ColonnadeError('forbidden', `only ${who} can write in an emergency`, { field: 'emergency' });
     }
     const draft = { ...attempt.offer(), author, protections: held, skipped: await attempt.findSkipped() };
-    const rows = await describeChanges(store, await compareRecords(store, draft.content.mutations));
+    const rows = await describeChanges(store, draft.records);
     const proposal = draftProposal(draft, rows, 'overridden');
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     const record = putProposal(proposal, { type: 'proposal.overridden', by: principal.sub });

@@ -21,8 +21,8 @@ const PROTECTIONS = ['prod', 'pay'].map(
 );
 
 function refuse({ sub = 'sender', tick = 1, minion = 'web-1', heldBy = ['prod'] }): string {
-  const mutations = [{ kind: 'inventory.put', record: { master: 'm1', id: minion } }];
-  const attempt = { actor: {}, offer: () => ({ content: { mutations } }) } as unknown as Attempt<unknown>;
+  const records = [{ kind: 'inventory', master: 'm1', id: minion, after: {} }];
+  const attempt = { actor: {}, offer: () => ({ records }) } as unknown as Attempt<unknown>;
   return heldMessage(new HeldError(heldBy), PROTECTIONS, attempt, { tokens: [{ id: 'ab12', sub, tick }] });
 }
 

@@ -1,6 +1,6 @@
 import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
 import { commandLine } from '../estate/command-line.ts';
-import type { Attempt } from '../estate/pipeline-types.ts';
+import { type Attempt, ofKind } from '../estate/pipeline-types.ts';
 import { knownName, type Person } from './people.ts';
 
 /**
@@ -16,10 +16,10 @@ export function heldMessage(
   const refusal = `${error.message}. Nothing was written`;
   if (actor.request?.isReviewable)
     return `${refusal}. Propose it with --propose and --reason (?propose=true)`;
-  const inventory = offer().content.mutations.find((one) => one.kind === 'inventory.put');
+  const inventory = ofKind(offer().records, 'inventory').find(({ after }) => after !== undefined);
   if (inventory === undefined)
     return `${refusal}. Only users trusted by the protection can do this; "colonnade protection list" shows them`;
-  const { master, id } = inventory.record;
+  const { master, id } = inventory;
   const commands = protections
     .filter((one) => error.protections.includes(one.id))
     .map((one) => trustCommand(one, caller));

@@ -11,6 +11,7 @@ import {
 } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import type { RecordChange } from '../estate/pipeline-types.ts';
 import { prepareApply } from './apply.ts';
 import { checkReadable } from './draft.ts';
 import type { Person } from './people.ts';
@@ -180,10 +181,9 @@ test('an approver must be able to read the whole estate, and only an admin can a
 
 test('refuses a proposal that an approver could not review in full', () => {
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'a' } as ChangeRow;
-  const outcome = ({ kind = 'pillar.create', more = 0, bytes = 0, rows = [row] }) => {
-    const content = { mutations: [{ kind } as Mutation], events: [], isForced: false };
+  const outcome = ({ kind = 'pillar', more = 0, bytes = 0, rows = [row] }) => {
     try {
-      checkReadable({ content, more }, 'x'.repeat(bytes), rows);
+      checkReadable({ records: [{ kind } as RecordChange], more }, 'x'.repeat(bytes), rows);
       return 'ok';
     } catch (thrown) {
       return (thrown as { code?: string }).code;
@@ -196,7 +196,7 @@ test('refuses a proposal that an approver could not review in full', () => {
     { bytes: proposalBytes + 1 },
     { rows: Array(proposalRows + 1).fill(row) },
     { rows: [{ ...row, before: 'x'.repeat(proposalBytes) }] },
-    { kind: 'task.create' },
+    { kind: 'task' },
   ];
   assert.deepEqual(refused.map(outcome), [...Array(4).fill('too_large'), 'unprocessable']);
 });

@@ -1,19 +1,18 @@
-import { joinMemberships, type OutboxDraft } from '@colonnade/estate-store';
-import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
-import type { Planned } from './planned.ts';
+import type { CollectionRecord, OutboxDraft, TaskRecord, TemplateRecord } from '@colonnade/estate-store';
+import {
+  collectionEvent,
+  estateEvent,
+  masterEvent,
+  minionEvent,
+  taskEvent,
+  templateEvent,
+} from '../estate/estate-events.ts';
+import type { RecordChange } from '../estate/pipeline-types.ts';
 
 /**
  * The maximum number of scopes per event, chosen so that they fit in a hook's parameter even with the longest names.
  */
 const SCOPES_PER_EVENT = 150;
-
-const COUNTED = {
-  'pillar.create': 'created',
-  'pillar.update': 'updated',
-  'pillar.move': 'updated',
-  'pillar.restore': 'created',
-  'pillar.delete': 'deleted',
-} as const;
 
 /**
  * Collects an import's events: one for each record other than a pillar, and `estate.imported` for all the pillars
@@ -21,37 +20,18 @@ const COUNTED = {
  * every consumer busy for minutes. A consumer that needs details can compile those scopes.
  */
 export function createImportEvents(importId: string): {
-  add(planned: Planned): void;
+  add(record: RecordChange, event: OutboxDraft | undefined): void;
   drafts(): OutboxDraft[];
 } {
   const scopes = new Set<string>();
   const others: OutboxDraft[] = [];
   const pillars = { created: 0n, updated: 0n, deleted: 0n };
   return {
-    add({ change, scope, formerScope, event }) {
+    add(record, event = eventOf(record)) {
       if (event !== undefined) others.push(event);
-      switch (change?.kind) {
-        case 'master.put':
-          others.push(
-            masterEvent(`master.${change.expect === 'absent' ? 'registered' : 'updated'}`, change.record),
-          );
-          return;
-        case 'minion.put':
-          others.push(
-            minionEvent(`minion.${change.expect === 'absent' ? 'registered' : 'updated'}`, {
-              ...change.record,
-              ...joinMemberships(change.record.collections, change.byRule ?? []),
-            }),
-          );
-          return;
-        case 'pillar.create':
-        case 'pillar.update':
-        case 'pillar.move':
-        case 'pillar.restore':
-        case 'pillar.delete':
-          pillars[COUNTED[change.kind]] += 1n;
-          for (const one of [formerScope, scope]) if (one !== undefined) scopes.add(one);
-      }
+      if (record.kind !== 'pillar') return;
+      pillars[verbOf(record)] += 1n;
+      for (const side of [record.before, record.after]) if (side !== undefined) scopes.add(side.pillarenv);
     },
     drafts() {
       const all = [...scopes];
@@ -70,4 +50,21 @@ export function createImportEvents(importId: string): {
       return [...others, ...told];
     },
   };
+}
+
+function eventOf(record: RecordChange): OutboxDraft | undefined {
+  const { kind, before, after } = record;
+  const verb = before === undefined ? 'registered' : 'updated';
+  if (kind === 'collection')
+    return collectionEvent(`collection.${verbOf(record)}`, (after ?? before) as CollectionRecord, before);
+  if (after === undefined) return undefined;
+  if (kind === 'master') return masterEvent(`master.${verb}`, after);
+  if (kind === 'minion') return minionEvent(`minion.${verb}`, after);
+  if (kind === 'template') return templateEvent(`template.${verbOf(record)}`, after as TemplateRecord);
+  if (kind === 'task') return taskEvent(before ? 'task.state_changed' : 'task.created', after as TaskRecord);
+  return undefined;
+}
+
+function verbOf({ before, after }: RecordChange): 'created' | 'updated' | 'deleted' {
+  return after === undefined ? 'deleted' : before === undefined ? 'created' : 'updated';
 }

@@ -9,18 +9,20 @@ import {
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewOutcome } from '../effects/coverage.ts';
-import { mayHaveEffects } from '../effects/mutated.ts';
+import { withFinalValue } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, Fault, PillarChange } from '../estate/pipeline-types.ts';
+import type { Actor, Fault, RecordChange } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
+import { recipesIn } from '../generated/slots.ts';
 import type { Kms } from '../kms/kms.ts';
 import { rulingOf, withJoined } from '../minions/membership/settle.ts';
+import { receivedSides } from '../pipeline/records.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Events } from '../telemetry.ts';
 import { createMergeWarnings } from './merge-warnings.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
-import { createLookup, type Planned, type Step } from './planned.ts';
+import { createLookup, recordOf, type Step } from './planned.ts';
 import { readAhead } from './read-ahead.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 import { checkConfirmed, createReporting, type Reporting } from './report.ts';
@@ -69,18 +71,23 @@ export async function importEstate(
   // are enabled.
   const skipsSchemas = actor.way === 'emergency' && principal.access.whole.has('review:write');
   const keepsPillars = showsEffects || (!skipsSchemas && (await store.hasReviews()));
-  const isKept = (one: ImportChange, { hasRecipes }: Planned) =>
-    mayHaveEffects(one) && (keepsPillars || hasRecipes || !one.kind.startsWith('pillar.'));
+  const isKept = ({ kind, before, after }: RecordChange) =>
+    keepsPillars || kind !== 'pillar' || recipesIn(before).length + recipesIn(after).length > 0;
   const mutations: ImportChange[] = [];
+  const records: RecordChange[] = [];
   const mergeWarnings = createMergeWarnings(showsEffects);
   try {
     await forEachBatch(plan(estate, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
       for (const { line, planned } of steps) {
         if (planned.change === undefined) continue;
-        const mutation = withoutPlaintext(planned.change, planned);
-        if (isKept(planned.change, planned)) mutations.push(mutation);
-        if (dryRun && mayHaveEffects(mutation)) mergeWarnings.add(line, planned.key, mutation);
+        const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
+        const record = withoutEarlierFacts(recordOf({ change: mutation, stored: planned.stored }));
+        if (!mayHaveEffects(record)) continue;
+        if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
+        if (!isKept(record)) continue;
+        mutations.push(mutation);
+        records.push(record);
       }
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
       if (!dryRun) await staging.add(steps);
@@ -90,7 +97,8 @@ export async function importEstate(
     });
     const compareOnly = () => reporting.report({ dry_run: true, clock: compared.tick });
     if (reporting.refused > 0) return compareOnly();
-    const change = { door: 'import', actor, mutations, bulk: { audited: [] }, showsEffects, signal } as const;
+    const bulk = { records, audited: [] };
+    const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
     for (const fault of outcome.faults) if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
     reporting.warn(await mergeWarnings.find(estate, change, outcome));
@@ -119,15 +127,21 @@ function refuseWhole({ detail, error: cause }: Fault, dryRun: boolean, reporting
   reporting.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
 }
 
-function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange {
-  if (seal === undefined) return change;
-  if (change.kind === 'pillar.create') return { ...change, record: { ...change.record, value: null } };
-  return change.kind === 'pillar.update' ? { ...change, value: null } : change;
+/** Whether a record can change what a minion receives outside a task. */
+function mayHaveEffects(record: RecordChange): boolean {
+  if (record.kind === 'pillar') return receivedSides([record]).length > 0;
+  return record.kind !== 'task' && record.kind !== 'template' && record.kind !== 'service';
+}
+
+/** No check of minions reads the earlier facts, which would double the memory that inventories take. */
+function withoutEarlierFacts(record: RecordChange): RecordChange {
+  if (record.kind !== 'inventory' || record.before === undefined) return record;
+  return { ...record, before: { ...record.before, facts: null } };
 }
 
 /** Plans each record in turn. A rejected record aborts a real import, while a dry run reports it and continues. */
 async function* plan(
-  { store, checkPillar }: Estate,
+  { store, checkRecord }: Estate,
   checks: Pick<Parts, 'schemas' | 'subscriptions'>,
   { stream, format, principal, actor, dryRun, replaceSecrets }: ImportAsk,
   { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
@@ -147,16 +161,9 @@ async function* plan(
       const records = group.flatMap((read) => ('record' in read ? [read.record] : []));
       const ahead = await readAhead(store, lookup, records, principal.sub);
       const asked = { door: 'import', actor, principal, findPillar: ahead.findPillar } as const;
-      const check = async (pillar: PillarChange) =>
-        warn((await checkPillar(asked, pillar)).map(({ detail }) => ({ line, detail, isOfSecret: false })));
-      const planning = {
-        principal,
-        store: { ...store, ...ahead },
-        lookup,
-        checkPillar: check,
-        ...checks,
-        replaceSecrets,
-      };
+      const check = async (record: RecordChange) =>
+        warn((await checkRecord(asked, record)).map(({ detail }) => ({ line, detail, isOfSecret: false })));
+      const planning = { principal, store: { ...store, ...ahead }, lookup, check, ...checks, replaceSecrets };
       for (const read of group) yield { read, planning };
     }
   }

@@ -1,9 +1,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import { isMapping } from '@colonnade/value';
-import { newValueOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Outcome } from '../estate/pipeline-types.ts';
+import {
+  type Change,
+  type Outcome,
+  ofKind,
+  type PillarChange,
+  type RecordChange,
+} from '../estate/pipeline-types.ts';
 import type { Warning } from './warnings.ts';
 
 /** Comparing all minions is slow, so an import with more changes gets these warnings only along with its effects. */
@@ -14,13 +19,20 @@ const LONGEST_MS = 5000;
 export function createMergeWarnings(showsEffects: boolean) {
   const lines = new Map<string, number>();
   const mutations: ImportChange[] = [];
+  const records: RecordChange[] = [];
 
   async function compare(estate: Estate, change: Change): Promise<Outcome | undefined> {
-    if (mutations.length > MOST_CHANGES || !mutations.some(isSuspect)) return undefined;
+    if (mutations.length > MOST_CHANGES || !ofKind(records, 'pillar').some(isSuspect)) return undefined;
     const timeout = AbortSignal.timeout(LONGEST_MS);
     const signal = AbortSignal.any([timeout, ...(change.signal ? [change.signal] : [])]);
     try {
-      return await estate.preview({ ...change, mutations, showsEffects: true, signal });
+      return await estate.preview({
+        ...change,
+        mutations,
+        bulk: { records, audited: [] },
+        showsEffects: true,
+        signal,
+      });
     } catch (thrown) {
       // The caller didn't request this comparison, so it must not fail the dry run.
       if (timeout.aborted || thrown instanceof ColonnadeError) return undefined;
@@ -29,10 +41,11 @@ export function createMergeWarnings(showsEffects: boolean) {
   }
 
   return {
-    add(line: number, key: string, mutation: ImportChange): void {
+    add(line: number, key: string, mutation: ImportChange, record: RecordChange): void {
       if (!showsEffects && mutations.length > MOST_CHANGES) return;
       lines.set(key, line);
       mutations.push(mutation);
+      records.push(record);
     },
     /** Returns the outcome's warnings too, each at the line of its pillar. */
     async find(estate: Estate, change: Change, outcome: Outcome): Promise<Warning[]> {
@@ -48,8 +61,8 @@ export function createMergeWarnings(showsEffects: boolean) {
   };
 }
 
-function isSuspect(mutation: ImportChange): boolean {
-  if (mutation.kind === 'pillar.create' && mutation.record.tgtType === 'collection') return true;
+function isSuspect({ before, after }: PillarChange): boolean {
+  if (before === undefined && after?.tgtType === 'collection') return true;
   // This includes outlines, which are stored as mappings.
-  return isMapping(newValueOf(mutation));
+  return isMapping(after?.value ?? null);
 }

@@ -1,11 +1,10 @@
 import type { Changed } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import type { Door, Offered } from '../estate/pipeline-types.ts';
+import type { Door, Offered, RecordChange } from '../estate/pipeline-types.ts';
 import { refuses } from '../pipeline/doors.ts';
 import { createImportEvents } from './import-events.ts';
 import type { Planned } from './planned.ts';
-import { auditedChange } from './report.ts';
 
 /**
  * Collects staged changes, up to the number that a proposal can hold. Rule-based memberships and unchanged scopes are
@@ -13,6 +12,7 @@ import { auditedChange } from './report.ts';
  */
 export function createOffer(importId: string) {
   const mutations: ImportChange[] = [];
+  const records: RecordChange[] = [];
   const staged: Changed[] = [];
   const events = createImportEvents(importId);
   let bytes = 0;
@@ -21,21 +21,21 @@ export function createOffer(importId: string) {
     addQuiet(some: readonly ImportChange[]): void {
       mutations.push(...some.filter(({ kind }) => kind !== 'scope.requireUnchanged'));
     },
-    add(planned: Planned, size: number): void {
-      const { change } = planned;
-      if (change === undefined) return;
+    add({ change, event }: Planned, record: RecordChange, audited: Changed, size: number): void {
       bytes += size - LIMITS.importChangeBytes;
       if (staged.length === LIMITS.proposalChanges || bytes > LIMITS.proposalBytes) {
         more += 1;
         return;
       }
-      mutations.push(change);
-      events.add(planned);
-      staged.push(auditedChange(planned));
+      mutations.push(change as ImportChange);
+      records.push(record);
+      events.add(record, event);
+      staged.push(audited);
     },
     read: (door: Door): Offered => ({
       // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
       content: { mutations, events: events.drafts(), staged, door, isForced: !refuses(door, 'references') },
+      records,
       more,
     }),
   };

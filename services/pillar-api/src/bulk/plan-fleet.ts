@@ -1,7 +1,7 @@
 import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
 import { namedCollections, wholeRecord } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { collectionEvent, inventoryEvent } from '../estate/estate-events.ts';
+import { inventoryEvent } from '../estate/estate-events.ts';
 import { refuse } from '../estate/refuse.ts';
 import { serveField } from '../estate/view-fields.ts';
 import { ruleText } from '../minions/membership/rule.ts';
@@ -41,6 +41,7 @@ export async function planCollection(
   const planned = {
     kind: 'collection',
     key: id,
+    stored: found,
     ...(found === undefined ? {} : { before: collectionOf(found, found.rule ?? null) }),
     after: collectionOf(record, rule),
   } as const;
@@ -48,8 +49,7 @@ export async function planCollection(
   if (found === undefined && owner !== principal.sub)
     requireEstatePermission(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
-  const event = collectionEvent(`collection.${found === undefined ? 'created' : 'updated'}`, record, found);
-  return { ...planned, change: isRuled ? { ...put, rule } : put, event };
+  return { ...planned, change: isRuled ? { ...put, rule } : put };
 }
 
 type Collection = { name: string; parentId: string | undefined; owner: string };
@@ -60,7 +60,7 @@ function collectionOf({ name, parentId, owner }: Collection, rule: string | null
   return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruled);
 }
 
-export async function planMaster({ principal, lookup }: Planning, asked: Of<'master'>): Promise<Planned> {
+export async function planMaster({ lookup }: Planning, asked: Of<'master'>): Promise<Planned> {
   const { id } = asked;
   const found = await lookup.getMaster(id);
   const envs = asked.envs ?? found?.envs ?? [];
@@ -77,9 +77,13 @@ export async function planMaster({ principal, lookup }: Planning, asked: Of<'mas
     on_unknown_minion: of.onUnknownMinion,
     ...serveField(of.serve),
   });
-  const planned = { kind: 'master', key: id, ...shown(found && view(found), view(record)) } as const;
+  const planned = {
+    kind: 'master',
+    key: id,
+    stored: found,
+    ...shown(found && view(found), view(record)),
+  } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'master:write');
   return { ...planned, change: { kind: 'master.put', expect: found?.tick ?? 'absent', record } };
 }
 
@@ -101,6 +105,7 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
   const view = (of: { collections: readonly string[] }) => ({ collections: [...of.collections] });
   const planned = {
     kind: 'minion',
+    stored: found,
     key: `${master}/${id}`,
     ...shown(named && view(named), view(record)),
   } as const;
@@ -118,7 +123,7 @@ export async function planInventory({ lookup }: Planning, asked: Of<'inventory'>
   const found = await lookup.getInventory(master, id);
   const facts = encodeTree(zInventoryFacts, told);
   const values = found === undefined ? { after: facts } : { before: found.facts, after: facts };
-  const planned = { kind: 'inventory', key: `${master}/${id}`, ...values } as const;
+  const planned = { kind: 'inventory', key: `${master}/${id}`, stored: found, ...values } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   const state = (await lookup.getMinion(master, id)) === undefined ? 'pending' : 'accepted';
   return {
@@ -141,7 +146,7 @@ export async function planService(
   const subscriber = found && subscriberOf(found);
   const after = shownService(valueOfTypes(types), subscription ?? subscriber?.wants);
   const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
-  const planned = { kind: 'service', key: id, ...before, after } as const;
+  const planned = { kind: 'service', key: id, stored: found, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   requireEstatePermission(principal, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);

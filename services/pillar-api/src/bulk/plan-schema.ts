@@ -15,6 +15,7 @@ export async function planSchema(
   const planned = {
     kind: 'schema',
     key: record.id,
+    stored: found,
     ...(before === undefined ? {} : { before }),
     after,
   } as const;

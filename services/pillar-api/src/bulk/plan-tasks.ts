@@ -1,5 +1,4 @@
 import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
-import { taskEvent, templateEvent } from '../estate/estate-events.ts';
 import { refuse } from '../estate/refuse.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
@@ -20,15 +19,16 @@ export async function planTemplate(
   const { id, name, schema } = asked;
   const found = await lookup.getTemplate(id);
   const view = (of: Pick<typeof asked, 'name' | 'schema'>) => ({ name: of.name, schema: of.schema });
-  const planned = { kind: 'template', key: id, ...shown(found && view(found), view(asked)) } as const;
+  const planned = {
+    kind: 'template',
+    key: id,
+    stored: found,
+    ...shown(found && view(found), view(asked)),
+  } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   await schemas.check(principal.rateKey, schema);
   const record = { id, name, schema };
-  return {
-    ...planned,
-    change: { kind: 'template.put', expect: found?.tick ?? 'absent', record },
-    event: templateEvent(`template.${found === undefined ? 'created' : 'updated'}`, record),
-  };
+  return { ...planned, change: { kind: 'template.put', expect: found?.tick ?? 'absent', record } };
 }
 
 /**
@@ -39,7 +39,12 @@ export async function planTemplate(
 export async function planTask({ principal, lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
   const found = await lookup.getTask(asked.id);
   const copy = copyOf(asked, found);
-  const planned = { kind: 'task', key: asked.id, ...shown(found && viewOf(found), viewOf(copy)) } as const;
+  const planned = {
+    kind: 'task',
+    key: asked.id,
+    stored: found,
+    ...shown(found && viewOf(found), viewOf(copy)),
+  } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   if (found === undefined) {
     const isLive = !isEndState(copy.state);
@@ -51,11 +56,7 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
     }
     // The file chooses which minions get the task's token, so the caller must be allowed to reveal secrets.
     if (isLive && copy.delivery !== undefined) requireEstatePermission(principal, 'secret:reveal');
-    return {
-      ...planned,
-      change: { kind: 'task.copy', record: copy },
-      event: taskEvent('task.created', copy),
-    };
+    return { ...planned, change: { kind: 'task.copy', record: copy } };
   }
   if (found.delivery !== copy.delivery)
     throw refuse('delivery', 'this field of a task cannot be changed by an import');
@@ -69,11 +70,7 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
     throw refuse('ended_at', 'this field of a task cannot be changed by an import');
   checkNextState(found.state, copy.state);
   const { id, state } = copy;
-  return {
-    ...planned,
-    change: { kind: 'task.setState', id, expectTick: found.tick, state },
-    event: taskEvent('task.state_changed', copy),
-  };
+  return { ...planned, change: { kind: 'task.setState', id, expectTick: found.tick, state } };
 }
 
 function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {

@@ -1,10 +1,4 @@
-import {
-  type BulkRecord,
-  ColonnadeError,
-  type ObjectRef,
-  type Permission,
-  type PillarContext,
-} from '@colonnade/contracts';
+import { type BulkRecord, ColonnadeError, type Permission, type PillarContext } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -18,8 +12,9 @@ import type {
 import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
-import type { PillarChange } from '../estate/pipeline-types.ts';
+import type { RecordChange, StoredRecord } from '../estate/pipeline-types.ts';
 import type { OutlivedStore } from '../generated/outlived.ts';
+import { compareRecord } from '../pipeline/records.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
@@ -31,20 +26,12 @@ export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
  * encrypted.
  */
 export type Planned = {
-  /** Whether the pillar has `per: minion` recipes, before or after the change. */
-  hasRecipes?: boolean;
   kind: Kind;
   /** The record's name in reports. */
   key: string;
   change: ImportChange | undefined;
-  /** The pillarenv. Set only for pillar records. */
-  scope?: string;
-  /** The pillarenv that a moved pillar leaves. */
-  formerScope?: string | undefined;
-  /** The name that a moved pillar had. */
-  formerName?: string | undefined;
-  /** Identifies the pillar in audit records. */
-  objectRef?: ObjectRef;
+  /** The record that `change` replaces. */
+  stored?: StoredRecord | undefined;
   isSecret?: boolean;
   before?: Value;
   after?: Value;
@@ -58,7 +45,7 @@ export type Planned = {
   holds?: string;
   /** The stored secret that the new value replaces. */
   replaces?: { context: PillarContext; value: Value; newType: ValueType };
-  /** The record's event. For masters, minions and pillars, see `import-events.ts`. */
+  /** An inventory's event, which also says whether its minion exists. `import-events.ts` derives the others. */
   event?: OutboxDraft;
   /** Names the generated values that are not imported. */
   warnings?: string[];
@@ -71,13 +58,20 @@ export type Planning = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'> & OutlivedStore;
   lookup: Lookup;
-  /** `Estate.checkPillar` for this caller. */
-  checkPillar(pillar: PillarChange): Promise<void>;
+  /** `Estate.checkRecord` for this caller. */
+  check(record: RecordChange): Promise<void>;
   schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;
+
+/** Returns the before and after of a record that changes. Until `sealPlanned` has run, `after` may hold plaintext. */
+export function recordOf({ change, stored }: Pick<Planned, 'change' | 'stored'>): RecordChange {
+  const record = change && compareRecord(change, stored);
+  if (record === undefined) throw new ColonnadeError('internal', 'the plan does not change this record');
+  return record;
+}
 
 /** Converts the old and new states to values for the report's diff. */
 export function shown(before: object | undefined, after: object): { before?: Value; after: Value } {

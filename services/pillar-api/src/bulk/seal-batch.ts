@@ -1,13 +1,7 @@
-import {
-  type Call,
-  ColonnadeError,
-  joinOutline,
-  LIMITS,
-  readOutline,
-  sealedPart,
-} from '@colonnade/contracts';
+import { type Call, joinOutline, LIMITS, readOutline, sealedPart } from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
+import { newValueOf } from '../effects/mutated.ts';
 import type { Kms } from '../kms/kms.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
@@ -97,9 +91,7 @@ function* batchesOf(all: readonly Planned[]): Generator<Planned[]> {
 }
 
 function plainValueOf(change: Planned['change']): Value {
-  if (change?.kind === 'pillar.create') return change.record.value;
-  if (change?.kind === 'pillar.update') return change.value;
-  throw new ColonnadeError('internal', 'only pillars are sealed');
+  return change === undefined ? null : newValueOf(change);
 }
 
 function setValue(planned: Planned, value: Value): void {

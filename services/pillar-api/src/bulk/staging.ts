@@ -3,15 +3,13 @@ import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { newValueOf } from '../effects/mutated.ts';
+import { auditOf } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Offered, Outcome } from '../estate/pipeline-types.ts';
+import type { Change, Offered, Outcome, RecordChange } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
-import { keyOf } from '../minions/reach.ts';
 import { createImportEvents } from './import-events.ts';
 import { createOffer } from './offer.ts';
-import type { Planned, Step } from './planned.ts';
-import { auditedChange } from './report.ts';
+import { type Planned, recordOf, type Step } from './planned.ts';
 import { sealPlanned } from './seal-batch.ts';
 
 const MIB = 1024 * 1024;
@@ -37,11 +35,16 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
     async add(steps: readonly Step[]): Promise<void> {
       const some = steps.filter(({ planned }) => planned.change !== undefined);
       await sealPlanned(kms, principal, some, newCall);
-      await stage.add(some.map(({ planned }) => planned.change as ImportChange));
-      for (const { planned } of some) {
-        events.add(planned);
-        offer.add(planned, sizeOf(planned));
-        audited.push(auditedChange(planned));
+      const changed = some.map(({ planned }) => ({ planned, record: recordOf(planned) }));
+      await stage.add(
+        changed.map(({ planned }) => planned.change as ImportChange),
+        changed.map(({ record }) => record),
+      );
+      for (const { planned, record } of changed) {
+        const entry = auditedChange(record);
+        events.add(record, planned.event);
+        offer.add(planned, record, entry, sizeOf(planned));
+        audited.push(entry);
       }
     },
     /**
@@ -54,13 +57,23 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
       files?: Pick<Offered, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
-      for (const one of previewed.ruled.mutations)
-        if (one.kind === 'minion.ruled')
-          audited.push(auditedChange({ kind: 'minion', key: keyOf(one), change: one }));
-      const bulk = { stage, audited, offer: () => ({ ...offer.read(change.door), ...files }) };
+      for (const record of previewed.ruled.records) audited.push(auditedChange(record));
+      const bulk = {
+        ...change.bulk,
+        stage,
+        audited,
+        offer: () => ({ ...offer.read(change.door), ...files }),
+      };
       return (await estate.submit({ ...change, events: events.drafts(), bulk, previewed })).clock.tick;
     },
   };
+}
+
+/** An apply has always audited a restore as an update. */
+function auditedChange(record: RecordChange): Changed {
+  const isRestored = record.kind === 'pillar' && record.isRestored;
+  // Clone the strings, because a substring would keep the whole record and its value in memory.
+  return structuredClone({ ...(auditOf(record) as Changed), ...(isRestored && { verb: 'update' }) });
 }
 
 /**
@@ -90,15 +103,16 @@ export async function forEachBatch(
 }
 
 /** Estimates how many bytes a record adds to the transaction. */
-function sizeOf({ change }: Planned): number {
-  if (change === undefined) return 0;
-  return LIMITS.importChangeBytes + canonicalBytes(contentOf(change)).length;
+function sizeOf(planned: Planned): number {
+  if (planned.change === undefined) return 0;
+  return LIMITS.importChangeBytes + canonicalBytes(contentOf(recordOf(planned))).length;
 }
 
-/** The part of a change that can be large. */
-function contentOf(change: ImportChange): Value {
-  if (change.kind === 'schema.put') return change.record.document;
-  return change.kind === 'inventory.put' ? change.record.facts : newValueOf(change);
+/** The part of a record that can be large. */
+function contentOf({ kind, after }: RecordChange): Value {
+  if (after === undefined) return null;
+  if (kind === 'schema') return after.document;
+  return kind === 'inventory' ? after.facts : kind === 'pillar' ? after.value : null;
 }
 
 function tooLarge(line: number, maxMib: number): ColonnadeError {

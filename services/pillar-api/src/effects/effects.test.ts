@@ -25,12 +25,14 @@ import { showPath } from '@colonnade/value/outline';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
+import type { Estate } from '../estate/estate.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { digestOf } from '../git/report.ts';
 import type { CheckParts, Subject } from '../pipeline/checks/check.ts';
 import * as checks from '../pipeline/checks/effects.ts';
 import { compareMinions, type EffectParts } from '../pipeline/compare.ts';
 import { verdictsOf } from '../pipeline/doors.ts';
+import { compareRecords } from '../pipeline/records.ts';
 import { createSchemas } from '../schemas/schemas.ts';
 import { type CoverageOf, viewOutcome } from './coverage.ts';
 import { findAllBroken, findAllMisfits, findEffects } from './effects.ts';
@@ -99,7 +101,8 @@ function createWriteCheck(
   const read = async () => ({ incarnation: '', tick: 0 });
   const clock = { read, recall: read, note() {} };
   return async (mutations: Mutation[]) => {
-    const { effects } = await compareMinions({ store, references, schemas, clock }, { mutations }, verdicts);
+    const change = { mutations, records: await compareRecords(store as Estate['store'], mutations) };
+    const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
     for (const { name, run } of [checks.references, checks.schemas]) {
       const [found] = await run({} as CheckParts, { actor: {}, effects } as Subject);
       if (found !== undefined && verdicts[name] === 'refuse') throw found.error;
@@ -344,7 +347,7 @@ test('reads no minions for a write that no reference or schema depends on', asyn
   });
   const check = createWriteCheck(store, createReferenceCache(store));
   await check([remove('base/db')]);
-  assert.deepEqual(asked, ['listOutlines', 'hasSchemas']);
+  assert.deepEqual(asked, ['pickPillars', 'listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
   await check([remove('base/ntp')]);
   await estate.write(REVIEWS, demand('base', 'motd', true));

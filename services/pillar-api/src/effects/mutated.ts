@@ -26,12 +26,6 @@ export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 
 const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-/** Whether a mutation can change what a minion receives outside a task. */
-export function mayHaveEffects(mutation: Mutation): boolean {
-  if (mutation.kind === 'pillar.create') return reachesMinions(mutation.record);
-  return /^(?:pillar|collection|master|minion|inventory|schema)\./u.test(mutation.kind);
-}
-
 /** The stored pillar that a mutation changes, if any. */
 export function pidOf(mutation: Mutation): string | undefined {
   if (mutation.kind === 'pillar.restore') return mutation.record.pid;

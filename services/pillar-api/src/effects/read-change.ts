@@ -39,13 +39,6 @@ export type EstateChange = {
 /** With more names than this, reading the whole scopes is cheaper than looking up each name. */
 const NAMES_ASKED = 50;
 
-export async function readPillarChanges(
-  store: Pick<PickReads, 'pickPillars'>,
-  mutations: readonly Mutation[],
-): Promise<PillarChanges> {
-  return mutatePillars(mutations, await readStored(store, mutations));
-}
-
 /**
  * Reads the stored pillars that the mutations change, keyed by pid.
  * @param known pillars that need not be read again
@@ -63,7 +56,7 @@ export async function readStored(
 }
 
 export async function readChange(view: EstateView, mutations: readonly Mutation[]): Promise<EstateChange> {
-  const pillars = await readPillarChanges(view, mutations);
+  const pillars = mutatePillars(mutations, await readStored(view, mutations));
   const collections = (await Array.fromAsync(view.pages('collections'))).flat();
   const masters = (await Array.fromAsync(view.pages('masters'))).flat();
   const fleet = {

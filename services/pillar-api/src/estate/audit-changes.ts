@@ -12,7 +12,7 @@ import {
   type Operation,
   parseEnv,
 } from '@colonnade/contracts';
-import type { PillarChange, RecordChange } from './pipeline-types.ts';
+import type { RecordChange } from './pipeline-types.ts';
 import { currentNote } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
@@ -22,19 +22,6 @@ const collected = new AsyncLocalStorage<Changed[]>();
 const INHERITED = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
 
 type Place = { pillarenv: string; name: string };
-
-/** The audit resource of each kind of record, other than a pillar, that a proposal can write. */
-const RESOURCES: Readonly<Record<string, string>> = {
-  collection: 'collections',
-  inventory: 'inventories',
-  master: 'masters',
-  minion: 'minions',
-  protection: 'protections',
-  repository: 'repositories',
-  schema: 'schemas',
-};
-
-export const RESTORE_NOTE = { [AUDIT_RESTORED]: 'true' };
 
 /**
  * Runs a handler and adds its changes to `into`. Skips single-pillar requests, whose audit record already names the
@@ -60,28 +47,24 @@ export function noteChange(change: Changed): void {
     ?.push({ ...change, annotations: { ...Object.fromEntries(inherited), ...change.annotations } });
 }
 
-/** Audits a stored change to a pillar. */
-export function notePillar({ before, after, isRestored }: PillarChange): void {
+/** Returns undefined for the purge of a pillar that was already deleted. */
+export function auditOf(record: RecordChange): Changed | undefined {
+  const verb = verbOf(record);
+  if (record.kind !== 'pillar') {
+    const resource = `${record.kind.replace(/y$/u, 'ie')}s`;
+    const rule = record.kind === 'collection' && record.isRule && { subresource: 'rule' };
+    return { verb, objectRef: { resource, namespace: record.master, name: record.id, ...rule } };
+  }
+  const { before, after, isRestored } = record;
   const pillar = after ?? before;
-  if (pillar === undefined) return;
+  if (pillar === undefined) return undefined;
   const isMove = before && after && (before.name !== after.name || before.pillarenv !== after.pillarenv);
-  const note = isRestored ? RESTORE_NOTE : isMove && moveNotes(before, after);
-  noteChange({
-    verb: verbOf({ before, after }),
+  const note = isRestored ? { [AUDIT_RESTORED]: 'true' } : isMove && moveNotes(before, after);
+  return {
+    verb,
     objectRef: pillarRef(pillar),
     annotations: { ...scopeNote(pillar.pillarenv).annotations, ...note },
-  });
-}
-
-/** Audits what an applied proposal wrote besides pillars, because its request names only the proposal. */
-export function noteRecord(record: RecordChange): void {
-  const resource = RESOURCES[record.kind];
-  if (resource === undefined) return;
-  const rule = record.kind === 'collection' && record.isRule && { subresource: 'rule' };
-  noteChange({
-    verb: verbOf(record),
-    objectRef: { resource, namespace: record.master, name: record.id, ...rule },
-  });
+  };
 }
 
 function verbOf({ before, after }: { before: unknown; after: unknown }): string {

@@ -1,7 +1,7 @@
 import { LIMITS, type MergeWarning } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Change, Outcome, PillarChange, Stage } from './pipeline-types.ts';
+import type { Change, Outcome, RecordChange, Stage } from './pipeline-types.ts';
 
 /** Mutations that affect no minion's pillar and that protections never hold. */
 export type Bookkeeping = Extract<
@@ -31,12 +31,12 @@ export type Estate = {
   /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
   openStage(): Stage;
   /**
-   * Runs the checks of records on one pillar. Bulk planners call this as they read each one.
-   * @throws ColonnadeError if a check rejects the pillar
+   * Runs the checks of records on one record. Bulk planners call this as they read each one.
+   * @throws ColonnadeError if a check rejects the record
    */
-  checkPillar(
+  checkRecord(
     asked: Pick<Change, 'door' | 'actor'> & { principal: Principal; findPillar: EstateStore['findPillar'] },
-    pillar: PillarChange,
+    record: RecordChange,
   ): Promise<MergeWarning[]>;
   write(batch: {
     by: string;

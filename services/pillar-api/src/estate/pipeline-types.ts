@@ -76,10 +76,12 @@ export type Change = Write & {
   known?: readonly (PillarRecord | InventoryRecord)[] | undefined;
   idempotency?: AnswerDraft | undefined;
   /**
-   * Set for an import or an apply, whose planner has already passed each pillar to `checkPillar` and filled in
-   * `events`. If `stage` is set, `mutations` only has to list those that can affect minions.
+   * Set for an import or an apply, which brings all of its `events`. A planner passes each record to `checkRecord`, so
+   * if `stage` is set, `records` and `mutations` only have to list those that the checks of minions need.
    */
-  bulk?: { stage?: Stage; audited: readonly Changed[]; offer?(): Offered } | undefined;
+  bulk?:
+    | { records?: readonly RecordChange[]; stage?: Stage; audited: readonly Changed[]; offer?(): Offered }
+    | undefined;
   /**
    * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
    * proposal.
@@ -95,7 +97,7 @@ export type Change = Write & {
 /** Mutations that stay invisible until they are committed in one transaction. */
 export type Stage = {
   id: string;
-  add(mutations: readonly Mutation[]): Promise<void>;
+  add(mutations: readonly Mutation[], records?: readonly RecordChange[]): Promise<void>;
   count(): number;
   /** Discards the staged rows. If this fails, a later sweep removes them. */
   drop(): Promise<void>;
@@ -137,6 +139,8 @@ export type RecordChange = { id: string; master?: string | undefined } & (
   | ({ kind: 'history' } & Sides<never>)
 );
 
+export type StoredRecord = NonNullable<RecordChange['before']>;
+
 export function ofKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
   return records.filter((one): one is Extract<RecordChange, { kind: K }> => one.kind === kind);
 }
@@ -153,14 +157,14 @@ export type Fault = {
 /** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
 export type Outcome = Required<Write> & {
   /**
-   * The changed records, in the order of their mutations. An import or an apply may be too large to hold, so its
-   * pillars, minions and inventories only stream through the checks.
+   * The changed records, in the order of their mutations. An import may be too large to hold, so it keeps only the
+   * records that the checks of minions need, and no earlier facts of an inventory.
    */
   records: readonly RecordChange[];
   /** The pillars among `records`. */
   pillars: readonly PillarChange[];
   /** The resulting rule-based memberships of minions that the change does not write directly. */
-  ruled: Required<Write>;
+  ruled: Required<Write> & { records: readonly RecordChange[] };
   changesRules: boolean;
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
@@ -194,6 +198,7 @@ export type Content = Proposed & {
 /** The part of a write that fits in a proposal. */
 export type Offered = {
   content: Content;
+  records: readonly RecordChange[];
   /** The number of changes that did not fit. */
   more: number;
   /**

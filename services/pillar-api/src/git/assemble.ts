@@ -1,6 +1,5 @@
 // Plans a pillar that moves, or that gets secrets from anywhere but its own stored value.
 import { randomUUID } from 'node:crypto';
-import { pillarRef } from '@colonnade/audit';
 import { type Call, ENC_MARKER, isWholeSecret, joinOutline, pillarAad } from '@colonnade/contracts';
 import type { ImportChange, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import { checkSent, requireOutlinePlace } from '@colonnade/merge';
@@ -64,17 +63,14 @@ export async function planAssembled(
   const proposedPid = origins.find((one) => one.op === 'take')?.newPid;
   const pid = found?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
   const record = { pid, ...place, value, isSecret };
-  await planning.checkPillar({ before: found, after: record, deferred: move?.step });
+  await planning.check({ kind: 'pillar', id: pid, before: found, after: record, deferred: move?.step });
   const change = changeOf(record, found, deletion?.newestTick);
   const planned: Planned = {
     kind: 'pillar',
     key: `${place.pillarenv} ${place.name}`,
-    scope: place.pillarenv,
-    formerScope: found?.pillarenv,
-    formerName: found?.name,
+    stored: found,
     isSecret,
     change,
-    objectRef: pillarRef(record),
     // The digest must change if a secret comes from somewhere else.
     outline: [file.hidden, file.form, found?.pid ?? null, origins.map(({ marker }) => marker)],
     ...details,

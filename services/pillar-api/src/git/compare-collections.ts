@@ -1,9 +1,8 @@
 import { LIMITS } from '@colonnade/contracts';
 import { type CollectionRecord, type EstateStore, wholeRecord } from '@colonnade/estate-store';
-import { planCollection } from '../bulk/plan-fleet.ts';
-import { PLANNED } from '../bulk/planned.ts';
+import { planRecord } from '../bulk/plan.ts';
+import { PLANNED, recordOf } from '../bulk/planned.ts';
 import { everyRow } from '../estate/estate.ts';
-import { collectionEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { keyOf } from '../minions/reach.ts';
 import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
@@ -35,7 +34,7 @@ export async function compareCollections(
     const scope = { kind: 'collection', id: record.id } as const;
     const found = estate.collections.get(record.id);
     const former = estate.collections.get(comparison.moves.collections.get(record.id) ?? '');
-    const next = recordOf(record, (found ?? tree.get(record.parent ?? '') ?? former)?.owner ?? owner);
+    const next = collectionOf(record, (found ?? tree.get(record.parent ?? '') ?? former)?.owner ?? owner);
     // Add the collection even if it is rejected, so that one mistake doesn't cascade into later records.
     if (found === undefined || estate.isOwned(scope)) tree.set(record.id, next);
     await attempt(comparison, { line, scope }, async () => {
@@ -45,7 +44,7 @@ export async function compareCollections(
         throw invalid('parent: a collection cannot move into the tree of another owner');
       const { id, name, parent: parent_id, rule = null } = record;
       const asked = { kind: 'collection', id, name, parent_id, owner: next.owner, rule } as const;
-      const planned = await planCollection(comparison.planning, asked);
+      const planned = await planRecord(comparison.planning, asked);
       if (planned.change !== undefined)
         comparison.differences.push({
           scope,
@@ -60,7 +59,7 @@ export async function compareCollections(
   return tree;
 }
 
-function recordOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
+function collectionOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
   const ruled = rule === undefined ? {} : { rule: ruleText(rule) };
   return wholeRecord('collection.put', { id, name, parentId: parent, owner, tick: PLANNED, ...ruled });
 }
@@ -114,8 +113,8 @@ export async function deleteCollections(
     await attempt(comparison, { scope }, async () => {
       if (!ownsAll(estate.owns)) await checkUnused(comparison, store, found);
       const change = { kind: 'collection.delete', id, expect: tick } as const;
-      const event = collectionEvent('collection.deleted', found);
-      const planned = { kind: 'collection', key: id, change, event } as const;
+      const planned = { kind: 'collection', key: id, change, stored: found } as const;
+      await comparison.planning.check(recordOf(planned));
       comparison.differences.push({
         scope,
         line: undefined,

@@ -1,5 +1,5 @@
 import { namedCollections } from '@colonnade/estate-store';
-import { planMinion } from '../bulk/plan-fleet.ts';
+import { planRecord } from '../bulk/plan.ts';
 import { keyOf } from '../minions/reach.ts';
 import { needsAll, type Tree } from './compare-collections.ts';
 import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
@@ -38,7 +38,7 @@ export async function compareMinions(comparison: Comparison, files: readonly Lin
       if (new Set(after).size < after.length) throw invalid('collections: a collection is listed twice');
       if (foreignOf(before ?? []) !== foreignOf(after))
         throw needsAll('collections: changing memberships in collections outside the repository');
-      const planned = await planMinion(planning, record);
+      const planned = await planRecord(planning, record);
       if (planned.change !== undefined) planning.lookup.note(planned.change);
       comparison.differences.push({ scope, line, planned, before, after });
     });

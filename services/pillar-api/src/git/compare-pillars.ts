@@ -1,10 +1,9 @@
-import { pillarRef } from '@colonnade/audit';
 import { isWholeSecret, quantity } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { type Value, valuesIdentical } from '@colonnade/value';
 import { mapMarkers, markerOf, showPath, tagOf } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
-import type { Planned } from '../bulk/planned.ts';
+import { type Planned, recordOf } from '../bulk/planned.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { secretOutline } from '../secrets/sealed-ids.ts';
@@ -80,8 +79,8 @@ export async function comparePillars(
           `it has no file, but still contains the hidden pillar ${showPath([], pillar.name)}; delete that pillar first`,
         );
       if (hidden) return;
-      await planning.checkPillar({ before: pillar, after: undefined });
       const planned = planDeletion(pillar);
+      await planning.check(recordOf(planned));
       comparison.differences.push({
         scope,
         pillar,
@@ -129,12 +128,5 @@ async function planPillar(
 function planDeletion(pillar: PillarRecord): Planned {
   const { pid, tick: expectTick, pillarenv, name, isSecret } = pillar;
   const change = { kind: 'pillar.delete', pid, expectTick } as const;
-  return {
-    kind: 'pillar',
-    key: `${pillarenv} ${name}`,
-    scope: pillarenv,
-    isSecret,
-    change,
-    objectRef: pillarRef(pillar),
-  };
+  return { kind: 'pillar', key: `${pillarenv} ${name}`, stored: pillar, isSecret, change };
 }

@@ -1,7 +1,8 @@
 import { ColonnadeError, schemaIdOf } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
 import { outlineOf, showPath } from '@colonnade/value/outline';
-import { planSchema } from '../bulk/plan-schema.ts';
+import { planRecord } from '../bulk/plan.ts';
+import { recordOf } from '../bulk/planned.ts';
 import { scopeOfSchema } from '../effects/read-schemas.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import type { Tree } from './compare-collections.ts';
@@ -19,8 +20,11 @@ export async function compareSchemas(
   const { estate, planning, differences } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());
   const filed = new Set(files.map(({ record }) => schemaIdOf(placeOf(record))));
-  for (const found of estate.schemas.values())
-    if (!filed.has(found.id)) differences.push(planDeletion(found));
+  for (const deletion of [...estate.schemas.values()].filter(({ id }) => !filed.has(id)).map(planDeletion))
+    await attempt(comparison, deletion, async () => {
+      await planning.check(recordOf(deletion.planned));
+      differences.push(deletion);
+    });
   for (const { line, record } of files) {
     const { scope } = record;
     const place = placeOf(record);
@@ -29,7 +33,7 @@ export async function compareSchemas(
         throw invalid('only base and collections can have schemas');
       if (!isOwned(scope)) throw notOwned();
       const asked = { ...record, collection_id: place.collectionId };
-      const planned = await planSchema(planning, asked).catch((thrown: unknown) => {
+      const planned = await planRecord(planning, asked).catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') throw thrown;
         throw invalid(`${showPath([], place.name)}: ${thrown.message}`);
       });
@@ -46,7 +50,8 @@ function placeOf({ scope, name }: FileOf<'schema'>) {
 
 function planDeletion(schema: SchemaRecord): Difference {
   const { id, tick: expect } = schema;
-  const planned = { kind: 'schema', key: id, change: { kind: 'schema.delete', id, expect } } as const;
+  const change = { kind: 'schema.delete', id, expect } as const;
+  const planned = { kind: 'schema', key: id, stored: schema, change } as const;
   const before = outlineOf(schemaForm(schema));
   return { scope: scopeOfSchema(schema), schema, line: undefined, planned, before, after: undefined };
 }

@@ -1,10 +1,11 @@
 // Names the permissions that an apply will need. A person's plan doesn't fail without them, because someone else may
 // apply it.
+
 import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contracts';
-import type { Mutation, ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
+import type { ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { findDenial } from '../auth/rights.ts';
-import { pillarAfter } from '../effects/mutated.ts';
+import { recordOf } from '../bulk/planned.ts';
 import type { PlaceParts } from '../pipeline/checks/places.ts';
 import { requireRights } from '../pipeline/checks/rights.ts';
 import type { Comparison, Difference } from './comparison.ts';
@@ -39,10 +40,9 @@ export async function findNeeds(
   if (moves.length > 0) needs.push(needOfMoves(moves.some(({ waits }) => waits)));
 
   const editor = asEditor(applier);
-  for (const { scope, pillar, stored, planned, assembly } of differences) {
+  for (const { scope, pillar, planned, assembly } of differences) {
     if (pillar === undefined || needs.length >= MOST_NEEDS) continue;
-    const after = pillarAfter(planned.change as Mutation, stored);
-    const record = { kind: 'pillar', id: '', before: stored, after, deferred: assembly?.move?.step } as const;
+    const record = { ...recordOf(planned), isRestored: false, deferred: assembly?.move?.step };
     const deny = (principal: Principal) => findDenial(() => requireRights(parts, principal, 'git', record));
     if ((await deny(editor)) === undefined) continue;
     const where = nameSecret({ scope, name: pillar.name }, []);

@@ -1,12 +1,12 @@
 import { type Call, type FilesHead, type MergeWarning, nameScope, type Plan } from '@colonnade/contracts';
 import type { EstateStore, ImportChange, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { createLookup, type Planning, type Step } from '../bulk/planned.ts';
+import { createLookup, type Planning, recordOf, type Step } from '../bulk/planned.ts';
 import { viewOutcome } from '../effects/coverage.ts';
 import { describeMisfit } from '../effects/describe.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, Change, Fault, Outcome, PillarChange } from '../estate/pipeline-types.ts';
+import type { Actor, Change, Fault, Outcome, RecordChange } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { keyOf } from '../minions/reach.ts';
 import { requireAuthorities } from '../secrets/outlines/write.ts';
@@ -106,7 +106,7 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
     actor,
     principal,
     mutations,
-    bulk: { audited: [] },
+    bulk: { records: steps.map(({ planned }) => recordOf(planned)), audited: [] },
     showsEffects: true,
     signal,
   };
@@ -195,7 +195,7 @@ async function compareAll(
 
 /** Gives the import planners the same snapshot as the comparison, so that they expect the same ticks. */
 function planningOf(
-  { estate: { store, checkPillar }, schemas, subscriptions }: PlanParts,
+  { estate: { store, checkRecord }, schemas, subscriptions }: PlanParts,
   estate: OwnedEstate,
   { actor, principal }: Pick<PlanAsk, 'actor' | 'principal'>,
   warnings: MergeWarning[],
@@ -218,14 +218,14 @@ function planningOf(
       ? await store.findPillar(tgtType, tgtId, name, pillarenv)
       : byEnv.get(`${pillarenv}\n${name}`);
   };
-  const check = async (pillar: PillarChange) => {
-    warnings.push(...(await checkPillar({ door: 'git', actor, principal, findPillar }, pillar)));
+  const check = async (record: RecordChange) => {
+    warnings.push(...(await checkRecord({ door: 'git', actor, principal, findPillar }, record)));
   };
   return {
     principal,
     store: { ...store, findPillar },
     lookup,
-    checkPillar: check,
+    check,
     schemas,
     subscriptions,
     replaceSecrets: true,

@@ -1,14 +1,13 @@
 // The steps after a commit. The change is already stored, so nothing here may fail the request.
 import { AUDIT_AUTHOR, AUDIT_PROPOSAL } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { noteChange, notePillar, noteRecord } from '../estate/audit-changes.ts';
+import { auditOf, noteChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Outcome } from '../estate/pipeline-types.ts';
+import { type Change, type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
 import { annotate, currentNote, noteResult } from '../estate/reasons.ts';
 import { settleAll, settleMinion } from '../minions/membership/settle.ts';
 import { DOORS } from './doors.ts';
 import { withRuled } from './evaluate.ts';
-import { mayChangeMemberships } from './memberships.ts';
 
 export type AnnounceParts = {
   /** Wakes the jobs. A bulk change does not list all of its mutations. */
@@ -17,13 +16,23 @@ export type AnnounceParts = {
   onUnsettled(): void;
 };
 
+const PROPOSED = new Set([
+  'collection',
+  'inventory',
+  'master',
+  'minion',
+  'protection',
+  'repository',
+  'schema',
+]);
+
 export async function announce(
   parts: AnnounceParts,
   estate: Estate,
   change: Change,
   outcome: Outcome,
 ): Promise<void> {
-  parts.onWritten(change.bulk ? [] : withRuled(outcome), change.bulk !== undefined);
+  parts.onWritten(change.bulk ? [] : withRuled(outcome).mutations, change.bulk !== undefined);
   if (!DOORS[change.door].isAutomatic) noteWritten(change);
   audit(change, outcome);
   await settle(estate, change, outcome).catch(parts.onUnsettled);
@@ -36,16 +45,18 @@ function noteWritten({ actor, proposal }: Change): void {
   noteResult(proposal !== undefined ? 'applied' : isEmergency ? 'emergency' : 'written');
 }
 
-function audit({ bulk, proposal }: Change, { pillars, records }: Outcome): void {
-  for (const audited of bulk?.audited ?? []) noteChange(audited);
-  if (bulk !== undefined) return;
-  for (const pillar of pillars) notePillar(pillar);
-  if (proposal !== undefined) for (const record of records) noteRecord(record);
+function audit({ bulk, proposal }: Change, { records }: Outcome): void {
+  // A direct request names any other record itself, while one that applies a proposal names only the proposal.
+  const others = proposal === undefined ? [] : records.filter(({ kind }) => PROPOSED.has(kind));
+  const audited =
+    bulk?.audited ?? [...ofKind(records, 'pillar'), ...others].flatMap((one) => auditOf(one) ?? []);
+  for (const one of audited) noteChange(one);
 }
 
 /** Reconciles memberships, because a rule and a minion that were written concurrently may have missed each other. */
 async function settle(estate: Estate, { actor, bulk }: Change, outcome: Outcome): Promise<void> {
-  if (outcome.changesRules || (bulk && outcome.mutations.some(mayChangeMemberships)))
+  const mayMatch = ({ kind }: RecordChange) => ['minion', 'inventory', 'collection'].includes(kind);
+  if (outcome.changesRules || (bulk && outcome.records.some(mayMatch)))
     return void (await settleAll(estate, actor.name));
   for (const { kind, after } of outcome.records)
     if ((kind === 'minion' || kind === 'inventory') && after !== undefined)

@@ -1,16 +1,18 @@
 // Determines which concurrent changes conflict. The store compares their claims inside its transaction.
+
 import { minionEnv } from '@colonnade/contracts';
-import { type Basis, CLAIM_ALL, type Clock, LINK, type Mutation } from '@colonnade/estate-store';
+import { type Basis, CLAIM_ALL, type Clock, LINK } from '@colonnade/estate-store';
 import type { Dependencies } from '../effects/dependencies.ts';
 import { GRAINS, targetsOf } from '../effects/graph.ts';
-import { EVERY_NAME, namesOf, reachesMinions } from '../effects/mutated.ts';
-import type { PillarChange } from '../estate/pipeline-types.ts';
+import { EVERY_NAME, namesOf } from '../effects/mutated.ts';
+import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { Verdicts } from './doors.ts';
+import { receivedSides } from './records.ts';
 
 type Checked = {
-  mutations: readonly Mutation[];
-  /** Undefined for a bulk change, whose pillars may be too many to hold. */
-  pillars: readonly PillarChange[] | undefined;
+  records: readonly RecordChange[];
+  /** Set for a change that may have more records than it lists. */
+  claimsAll?: boolean | undefined;
   verdicts: Verdicts;
   clock: Clock;
   /** Undefined if the change did not need a pass over the minions. */
@@ -45,15 +47,13 @@ const ofLink = (name: string) => LINK + name;
  * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
  * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
  */
-export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: Checked): Basis | undefined {
+export function basisOf({ records, claimsAll, verdicts, clock, dependencies }: Checked): Basis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
-  const isBulk = pillars === undefined;
-  const written = (pillars ?? [])
-    .flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
-    .filter(reachesMinions);
+  const pillars = claimsAll ? [] : ofKind(records, 'pillar');
+  const written = receivedSides(pillars);
   const writers = written.map(({ tgtType, pillarenv }) => (tgtType === 'minion' ? pillarenv : undefined));
-  const movers = isBulk ? [undefined] : mutations.flatMap(moversOf);
-  const setsSchema = mutations.some(({ kind }) => kind === 'schema.put');
+  const movers = claimsAll ? [undefined] : records.flatMap(moversOf);
+  const setsSchema = ofKind(records, 'schema').some(({ after }) => after !== undefined);
   const { affected = namesOf(written), checked = [], hasSchemas = false } = dependencies ?? {};
 
   const owners = [...writers, ...movers, ...(setsSchema ? [undefined] : [])];
@@ -64,7 +64,7 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
   if (dependencies !== undefined && movers.length > 0) read.push(MEMBERS, SCHEMA_VALUE);
   const dependsOn = [...affected.map(ofLink), ...dependOn(read, owners)];
   if (movers.length > 0) dependsOn.push(SCHEMA_LINK);
-  if (isBulk || namesOf(written).includes(EVERY_NAME)) return { clock, dependsOn, claims: [CLAIM_ALL] };
+  if (claimsAll || namesOf(written).includes(EVERY_NAME)) return { clock, dependsOn, claims: [CLAIM_ALL] };
 
   const claims = [
     ...written.flatMap((pillar, i) => namesOf([pillar]).flatMap((name) => claim(ofValue(name), writers[i]))),
@@ -113,11 +113,11 @@ export function outdates({ claims }: Basis, { dependsOn }: Basis): boolean {
   return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
 }
 
-function moversOf(mutation: Mutation): Owner[] {
-  if (mutation.kind === 'minion.put') return [minionEnv(mutation.record.id, mutation.record.master)];
-  if (mutation.kind === 'minion.ruled') return [minionEnv(mutation.id, mutation.master)];
-  const isShared = mutation.kind === 'collection.put' || mutation.kind === 'master.put';
-  return isShared && mutation.expect !== 'absent' ? [undefined] : [];
+function moversOf(record: RecordChange): Owner[] {
+  const { kind, id, master = '', before, after } = record;
+  if (kind === 'minion' && after !== undefined) return [minionEnv(id, master)];
+  const isShared = kind === 'master' || (record.kind === 'collection' && !record.isRule);
+  return isShared && before !== undefined && after !== undefined ? [undefined] : [];
 }
 
 /**

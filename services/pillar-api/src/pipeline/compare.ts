@@ -1,21 +1,19 @@
-import { type Effects, hasOutline, hasWrittenOutline, type MergeWarning } from '@colonnade/contracts';
-import type { Clock, EstateStore, Mutation } from '@colonnade/estate-store';
+import type { Effects, MergeWarning } from '@colonnade/contracts';
+import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CoverageOf } from '../effects/coverage.ts';
 import type { Dependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
 import { follow, targetsOf } from '../effects/graph.ts';
 import type { SchemaRunner } from '../effects/misfits.ts';
-import { EVERY_NAME, namesOf, newValueOf, pidOf, reachesMinions } from '../effects/mutated.ts';
+import { EVERY_NAME, namesOf } from '../effects/mutated.ts';
 import { inPieces } from '../effects/pieces.ts';
-import { readPillarChanges } from '../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
+import { type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { KnownClock } from './clock.ts';
 import type { Verdicts } from './doors.ts';
+import { receivedSides } from './records.ts';
 
-type Store = Pick<
-  EstateStore,
-  'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas' | 'getCollection' | 'getMaster'
->;
+type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;
 export type EffectParts = {
   store: Store;
   references: ReferenceCache;
@@ -41,19 +39,20 @@ export async function compareMinions(
   parts: EffectParts,
   {
     mutations,
+    records,
     showsEffects,
     watch,
     signal,
-  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'>,
+  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<Outcome, 'records'>,
   verdicts: Verdicts,
 ): Promise<Compared> {
   const { store, references, schemas } = parts;
   const mayBreakReferences = async () =>
-    !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, mutations));
+    !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, records));
   const mayBreakSchemas = async () =>
     showsEffects
       ? verdicts.schemas !== 'skip'
-      : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, mutations));
+      : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, records));
   let clock = await parts.clock.recall();
   let [firstBroken, checksSchemas] = [await mayBreakReferences(), await mayBreakSchemas()];
   let dependencies: Dependencies | undefined;
@@ -88,54 +87,33 @@ export async function compareMinions(
   return { effects: found, coverageOf, warnings, clock, dependencies };
 }
 
-async function touchesReferences({ store, references }: EffectParts, mutations: readonly Mutation[]) {
-  if (!mutations.some(changesWrittenPillar)) return false;
-  if (mutations.some((mutation) => targetsOf({ value: newValueOf(mutation) })?.length !== 0)) return true;
+async function touchesReferences({ store, references }: EffectParts, records: readonly RecordChange[]) {
+  const pillars = ofKind(records, 'pillar');
+  const written = receivedSides(pillars);
+  if (written.length === 0) return false;
+  if (pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0)) return true;
   if (!(await hasOutlines(store))) return false;
   const { targets, referrers } = await references();
   if (targets.size === 0) return false;
-  const { removed, added } = await readPillarChanges(store, mutations);
-  return namesOf([...removed, ...added]).some(
-    (name) => name === EVERY_NAME || targets.has(name) || referrers.has(name),
-  );
+  return namesOf(written).some((name) => name === EVERY_NAME || targets.has(name) || referrers.has(name));
 }
 
-async function touchesSchemas({ store, references }: EffectParts, mutations: readonly Mutation[]) {
-  if (mutations.some(({ kind }) => kind === 'schema.put')) return true;
-  const ofScopes = mutations.filter(mayChangeScopes);
-  if (ofScopes.length === 0 && !mutations.some(changesWrittenPillar)) return false;
-  if (!(await store.hasSchemas())) return false;
-  for (const mutation of ofScopes) if (await changesScopes(store, mutation)) return true;
-  const { removed, added } = await readPillarChanges(store, mutations);
-  const written = namesOf([...removed, ...added]);
-  if (written.includes(EVERY_NAME)) return true;
+async function touchesSchemas({ store, references }: EffectParts, records: readonly RecordChange[]) {
+  if (ofKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
+  const movesScopes = records.some(changesScopes);
+  const written = namesOf(receivedSides(ofKind(records, 'pillar')));
+  if ((!movesScopes && written.length === 0) || !(await store.hasSchemas())) return false;
+  if (movesScopes || written.includes(EVERY_NAME)) return true;
   const graphs = (await hasOutlines(store)) ? [await references()] : [];
   for await (const names of inPieces(follow(graphs, 'referrers', written)))
     if (await store.hasSchemas(names)) return true;
   return false;
 }
 
-function mayChangeScopes(mutation: Mutation): boolean {
-  if (mutation.kind === 'collection.put' || mutation.kind === 'master.put')
-    return mutation.expect !== 'absent';
-  return mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled';
-}
-
-/**
- * Whether a mutation may change minions' scopes. Updating a collection or master does so only if its parent or
- * environments change.
- */
-async function changesScopes(store: Store, mutation: Mutation): Promise<boolean> {
-  if (mutation.kind === 'collection.put')
-    return (await store.getCollection(mutation.record.id))?.parentId !== mutation.record.parentId;
-  if (mutation.kind === 'master.put')
-    return (await store.getMaster(mutation.record.id))?.envs.join() !== mutation.record.envs.join();
-  return true;
-}
-
-/** Whether a mutation changes a pillar that a user wrote, as opposed to a per-minion generated value. */
-function changesWrittenPillar(mutation: Mutation): boolean {
-  const value = newValueOf(mutation);
-  if (hasOutline(value) && !hasWrittenOutline(value)) return false;
-  return mutation.kind === 'pillar.create' ? reachesMinions(mutation.record) : pidOf(mutation) !== undefined;
+/** Whether minions may get other scopes. A new collection or master has no minions yet. */
+function changesScopes({ kind, before, after }: RecordChange): boolean {
+  if (after === undefined) return false;
+  if (kind === 'collection') return before !== undefined && before.parentId !== after.parentId;
+  if (kind === 'master') return before !== undefined && before.envs.join() !== after.envs.join();
+  return kind === 'minion';
 }

@@ -1,20 +1,12 @@
 // The first half of the write pipeline, up to the gate. It writes nothing.
 import { once } from 'node:events';
 import { toColonnadeError } from '@colonnade/contracts';
-import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import { writtenPidOf } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
+import type { PillarRecord } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
-import {
-  type Change,
-  type Outcome,
-  ofKind,
-  type PillarChange,
-  type RecordChange,
-} from '../estate/pipeline-types.ts';
+import { type Change, type Outcome, ofKind, type PillarChange } from '../estate/pipeline-types.ts';
 import type { CheckParts, Subject } from './checks/check.ts';
 import { asDenied, mayBreakMerges } from './checks/rights.ts';
-import { type Found, requirePassed, runChecks } from './checks/run.ts';
+import { requirePassed, runChecks } from './checks/run.ts';
 import { basisOf, joinBases } from './claims.ts';
 import { compareMinions, type EffectParts } from './compare.ts';
 import { refuses, verdictsOf } from './doors.ts';
@@ -57,20 +49,19 @@ export async function checkRecords(parts: EvaluateParts, change: Change): Promis
   const asked = isNew ? await completeDeletions(store, change.mutations) : change.mutations;
   const ruleBasis = await readRuleBasis(parts, change);
   const { minions, ...completed } = await completeMemberships(store, asked, change);
-  const check = async (mutations: readonly Mutation[], compared = mutations) => {
-    const records = await compareRecords(store, compared, { known, minions });
-    const subject = subjectOf(store, change, { mutations, records, effects: undefined });
-    return { records, ...(await runChecks(parts, 'records', subject)) };
-  };
-  const found = await (bulk && !proposal ? checkInPieces(asked, check) : check(completed.mutations));
+  const records = bulk?.records ?? (await compareRecords(store, completed.mutations, { known, minions }));
+  // A planner has already passed its records to `checkRecord`.
+  const unchecked = { ...completed, records: bulk?.records ? [] : records, effects: undefined };
+  const found = await runChecks(parts, 'records', subjectOf(store, change, unchecked));
   const grains = await completeGrains(parts, completed.mutations);
   return {
     ...completed,
     ...found,
     ...grains,
-    pillars: ofKind(found.records, 'pillar'),
+    records,
+    pillars: ofKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
-    events: [...grains.events, ...(isNew ? deriveEvents(found) : [])],
+    events: [...grains.events, ...(isNew ? deriveEvents({ records }) : [])],
     basis: joinBases(grains.basis, proposal && !completed.changesRules ? undefined : ruleBasis),
     effects: undefined,
     isForced: false,
@@ -78,37 +69,11 @@ export async function checkRecords(parts: EvaluateParts, change: Change): Promis
   };
 }
 
-type Checked = Found & { records: RecordChange[] };
-
-/** Streams an import or an apply through the checks. Its planner has already passed each pillar to `checkPillar`. */
-async function checkInPieces(
-  mutations: readonly Mutation[],
-  check: (mutations: readonly Mutation[], compared: readonly Mutation[]) => Promise<Checked>,
-): Promise<Checked> {
-  const pieces: Checked[] = [];
-  for await (const some of inPieces(mutations)) {
-    const piece = await check(
-      some,
-      some.filter((one) => writtenPidOf(one) === undefined),
-    );
-    pieces.push({
-      ...piece,
-      records: piece.records.filter(({ kind }) => kind !== 'minion' && kind !== 'inventory'),
-    });
-  }
-  return {
-    records: pieces.flatMap(({ records }) => records),
-    faults: pieces.flatMap(({ faults }) => faults),
-    warnings: pieces.flatMap(({ warnings }) => warnings),
-  };
-}
-
-export async function checkPillar(
+export async function checkRecord(
   parts: CheckParts,
-  ...[asked, pillar]: Parameters<Estate['checkPillar']>
-): ReturnType<Estate['checkPillar']> {
-  const records = [{ kind: 'pillar', id: (pillar.after ?? pillar.before)?.pid ?? '', ...pillar }] as const;
-  const subject = { ...asked, bulk: { audited: [] }, records, mutations: [], effects: undefined };
+  ...[asked, record]: Parameters<Estate['checkRecord']>
+): ReturnType<Estate['checkRecord']> {
+  const subject = { ...asked, bulk: { audited: [] }, records: [record], mutations: [], effects: undefined };
   const found = await runChecks(parts, 'records', subject);
   requirePassed(found);
   return found.warnings;
@@ -120,7 +85,7 @@ export async function checkPillar(
  */
 export async function checkMinions(parts: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
   const { door, actor, bulk, proposal } = change;
-  const mutations = withRuled(outcome);
+  const written = withRuled(outcome);
   const waived = verdictsOf(door, actor);
   const isOverridden = refuses(door, 'references') && waived.references !== 'refuse';
   const principal = isOverridden && proposal === undefined ? actor.request?.principal : undefined;
@@ -129,12 +94,12 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
 
   const { effects, coverageOf, warnings, ...compared } = await compareMinions(
     parts,
-    { ...change, mutations },
+    { ...change, ...written },
     verdicts,
   );
-  const subject = subjectOf(parts.store, change, { ...outcome, mutations, effects });
+  const subject = subjectOf(parts.store, change, { ...written, effects });
   const found = await runChecks(parts, 'minions', subject, verdicts);
-  const basis = basisOf({ ...compared, mutations, pillars: bulk ? undefined : outcome.pillars, verdicts });
+  const basis = basisOf({ ...compared, records: written.records, claimsAll: bulk !== undefined, verdicts });
   return {
     ...outcome,
     effects,
@@ -184,8 +149,9 @@ export async function findSkipped(
   return found.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => detail);
 }
 
-export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {
-  return ruled.mutations.length === 0 ? mutations : [...mutations, ...ruled.mutations];
+export function withRuled({ mutations, records, ruled }: Outcome): Pick<Outcome, 'mutations' | 'records'> {
+  if (ruled.mutations.length === 0) return { mutations, records };
+  return { mutations: [...mutations, ...ruled.mutations], records: [...records, ...ruled.records] };
 }
 
 /**

@@ -1,33 +1,37 @@
 import { ColonnadeError, collectionEnv } from '@colonnade/contracts';
-import { checkProtectedRules, findHits, type Mutation } from '@colonnade/estate-store';
-import { both } from '../effects/compare.ts';
-import { readChange } from '../effects/read-change.ts';
+import { checkProtectedRules, findHits } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
-import { type Fault, type Outcome, ofKind } from '../estate/pipeline-types.ts';
+import { type Fault, type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { keyOf } from '../minions/reach.ts';
+import { receivedSides } from './records.ts';
 
 /**
  * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
  */
 export async function predictHolds(
   store: Estate['store'],
-  { records }: Pick<Outcome, 'records'>,
-  mutations: readonly Mutation[],
+  records: readonly RecordChange[],
 ): Promise<Pick<Outcome, 'held' | 'faults'>> {
-  const protections = mutations.length === 0 ? [] : await store.listProtections();
+  const protections = records.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
-  await using view = await store.openView();
-  const { pillars, fleets, minions } = await readChange(view, mutations);
+  const stored = await store.listCollections();
+  const collections = new Map(stored.map((one) => [one.id, one]));
+  for (const { id, after } of ofKind(records, 'collection'))
+    if (after === undefined) collections.delete(id);
+    else collections.set(id, after);
+  // An import may write a minion twice: once itself, and once for its memberships by rule.
+  const minions = Map.groupBy(ofKind(records, 'minion'), ({ master = '', id }) => keyOf({ master, id }));
   const schemas = ofKind(records, 'schema').map(({ before, after }) => after ?? before);
   const ofSchemas = schemas.map((one) =>
     one?.collectionId === undefined ? 'base' : collectionEnv(one.collectionId),
   );
   const touched = {
     scopes: new Set([
-      ...[...pillars.removed, ...pillars.added].map(({ pillarenv }) => pillarenv),
+      ...receivedSides(ofKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
       ...ofSchemas,
     ]),
-    collections: both(fleets, ({ collections }) => [...collections.values()]),
-    minions: new Map([...minions[1]].map(([key, after]) => [key, [minions[0].get(key), after] as const])),
+    collections: [stored, [...collections.values()]] as const,
+    minions: new Map([...minions].map(([key, all]) => [key, [all[0]?.before, all.at(-1)?.after] as const])),
   };
   try {
     checkProtectedRules(protections, touched.collections[1]);
@@ -36,7 +40,7 @@ export async function predictHolds(
     throw thrown;
   }
   const faults = protections
-    .filter(({ collection }) => collection !== undefined && !fleets[1].collections.has(collection))
+    .filter(({ collection }) => collection !== undefined && !collections.has(collection))
     .map(({ id, collection }) => {
       const why = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
       const steps = `To delete both, delete the protection first. To rename the collection and keep its minions protected, have an admin run "colonnade protection set ${id} --base --propose --reason TEXT" with the protection's other options. Once that is applied, apply the rename, and then narrow the protection again with --collection`;

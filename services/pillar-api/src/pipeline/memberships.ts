@@ -24,7 +24,7 @@ type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & {
 };
 
 /** Whether a mutation can change which rules match a minion. */
-export function mayChangeMemberships({ kind }: Mutation): boolean {
+function mayChangeMemberships({ kind }: Mutation): boolean {
   return /^(?:minion\.(?:put|delete)|inventory\.put|collection\.)/u.test(kind);
 }
 

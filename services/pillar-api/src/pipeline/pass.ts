@@ -26,8 +26,9 @@ export function startPass(
     if (DOORS[door].isAutomatic) return write({ isAutomatic: true });
     if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
     // Leave rule-based memberships out of a proposal, because they are recomputed when it is applied.
-    const { mutations, events, isForced } = outcome;
-    const offer = bulk?.offer ?? (() => ({ content: { mutations, events, door, isForced }, more: 0 }));
+    const { mutations, events, isForced, records } = outcome;
+    const offer =
+      bulk?.offer ?? (() => ({ content: { mutations, events, door, isForced }, records, more: 0 }));
     return gate({ actor, offer, findSkipped: () => findSkipped(parts, change, outcome), commit: write });
   };
 }

@@ -1,10 +1,30 @@
 // Turns mutations into the before and after of each record, which is what the rest of the pipeline reads.
-import { deferredOf, type MinionRecord, type Mutation, type PillarRecord } from '@colonnade/estate-store';
-import { collectionAfter, minionAfter, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
+import {
+  type CollectionRecord,
+  deferredOf,
+  type MinionRecord,
+  type Mutation,
+  type PillarDraft,
+  type PillarRecord,
+  type TaskRecord,
+} from '@colonnade/estate-store';
+import {
+  collectionAfter,
+  minionAfter,
+  pillarAfter,
+  reachesMinions,
+  writtenPidOf,
+} from '../effects/mutated.ts';
 import { inPieces } from '../effects/pieces.ts';
 import { readMinions, readStored } from '../effects/read-change.ts';
 import type { Bookkeeping, Estate } from '../estate/estate.ts';
-import type { Change, MinionChange, RecordChange } from '../estate/pipeline-types.ts';
+import type {
+  Change,
+  MinionChange,
+  PillarChange,
+  RecordChange,
+  StoredRecord,
+} from '../estate/pipeline-types.ts';
 import { keyOf } from '../minions/reach.ts';
 
 type Store = Estate['store'];
@@ -16,6 +36,7 @@ type Read = Pick<Change, 'known'> & {
 };
 
 const GETTERS = {
+  collection: 'getCollection',
   master: 'getMaster',
   schema: 'getSchema',
   protection: 'getProtection',
@@ -49,73 +70,96 @@ export async function compareRecords(
   for await (const keys of inPieces(inventoryKeys))
     for (const [key, one] of await store.pickInventories(keys)) if (one) inventories.set(key, one);
 
-  /** The switch is exhaustive, so a new kind of mutation doesn't compile until it is listed here. */
-  async function compare(one: Mutation): Promise<RecordChange | undefined> {
-    const named = nameOf(one);
-    const key = keyOf(named as MinionRecord);
-    switch (one.kind) {
-      case 'pillar.create':
-      case 'pillar.update':
-      case 'pillar.move':
-      case 'pillar.restore':
-      case 'pillar.delete':
-      case 'pillar.purge': {
-        const before = one.kind === 'pillar.create' ? undefined : pillars.get(named.id);
-        const how = { isRestored: one.kind === 'pillar.restore', isPurged: one.kind === 'pillar.purge' };
-        const after = pillarAfter(one, before);
-        const purgesHistory = 'purgesHistory' in one && one.purgesHistory;
-        return { kind: 'pillar', ...named, before, after, ...how, purgesHistory, deferred: deferredOf(one) };
-      }
-      case 'pillar.purgeHistory':
-        return { kind: 'history', id: one.pid, before: undefined, after: undefined };
-      case 'minion.put':
-      case 'minion.delete': {
-        const before = storedMinions.get(key) as MinionRecord | undefined;
-        const after =
-          one.kind === 'minion.put' ? { ...one.record, ...minionAfter(one, before), tick: 0 } : undefined;
-        return { kind: 'minion', ...named, ...(minions.get(key) ?? { before, after }) };
-      }
-      case 'inventory.put':
-      case 'inventory.delete': {
-        const after = one.kind === 'inventory.put' ? one.record : undefined;
-        return { kind: 'inventory', ...named, before: inventories.get(key), after };
-      }
-      case 'collection.put':
-      case 'collection.rule':
-      case 'collection.delete': {
-        const before = isNew(one) ? undefined : await store.getCollection(named.id);
-        const isRule = one.kind === 'collection.rule';
-        return { kind: 'collection', ...named, before, after: collectionAfter(one, before), isRule };
-      }
-      case 'task.setState': {
-        const before = await store.getTask(one.id);
-        return { kind: 'task', ...named, before, after: before && { ...before, state: one.state } };
-      }
-      case 'authority.rotate':
-        return { kind: 'authority', ...named, before: { step: one.step }, after: { step: one.step + 1 } };
-      case 'minion.ruled':
-      case 'repository.applied':
-      case 'scope.requireUnchanged':
-        return undefined;
-      default: {
-        // The rest put or delete a whole record.
-        one.kind satisfies
-          | Bookkeeping['kind']
-          | `${keyof typeof GETTERS}.${'put' | 'create' | 'copy' | 'delete'}`;
-        const kind = one.kind.split('.')[0] as keyof typeof GETTERS;
-        if (!(kind in GETTERS)) return undefined;
-        const before = isNew(one) ? undefined : await store[GETTERS[kind]](named.id);
-        return { kind, ...named, before, after: 'record' in one ? one.record : undefined } as RecordChange;
-      }
-    }
+  async function readBefore({ kind, id, master = '' }: RecordChange): Promise<StoredRecord | undefined> {
+    if (kind === 'pillar') return pillars.get(id);
+    if (kind === 'minion') return storedMinions.get(keyOf({ master, id })) as MinionRecord | undefined;
+    if (kind === 'inventory') return inventories.get(keyOf({ master, id }));
+    return kind === 'history' || kind === 'authority' ? undefined : await store[GETTERS[kind]](id);
   }
 
   const records: RecordChange[] = [];
   for (const one of mutations) {
-    const record = await compare(one);
-    if (record !== undefined) records.push(record);
+    const asNew = compareRecord(one, undefined);
+    if (asNew === undefined) continue;
+    const completed = asNew.kind === 'minion' && minions.get(keyOf(nameOf(one) as MinionRecord));
+    const record = isNew(one) ? asNew : compareRecord(one, await readBefore(asNew));
+    records.push({ ...record, ...completed } as RecordChange);
   }
   return records;
+}
+
+/**
+ * The switch is exhaustive, so a new kind of mutation doesn't compile until it is listed here.
+ * @param stored the record that the mutation replaces, which must be of the same kind
+ */
+export function compareRecord(one: Mutation, stored: StoredRecord | undefined): RecordChange | undefined {
+  const named = nameOf(one);
+  switch (one.kind) {
+    case 'pillar.create':
+    case 'pillar.update':
+    case 'pillar.move':
+    case 'pillar.restore':
+    case 'pillar.delete':
+    case 'pillar.purge': {
+      const before = stored as PillarRecord | undefined;
+      const how = { isRestored: one.kind === 'pillar.restore', isPurged: one.kind === 'pillar.purge' };
+      const after = pillarAfter(one, before);
+      const purgesHistory = 'purgesHistory' in one && one.purgesHistory;
+      return { kind: 'pillar', ...named, before, after, ...how, purgesHistory, deferred: deferredOf(one) };
+    }
+    case 'pillar.purgeHistory':
+      return { kind: 'history', id: one.pid, before: undefined, after: undefined };
+    case 'minion.put': {
+      const before = stored as MinionRecord | undefined;
+      return {
+        kind: 'minion',
+        ...named,
+        before,
+        after: { ...one.record, ...minionAfter(one, before), tick: 0 },
+      };
+    }
+    case 'collection.put':
+    case 'collection.rule':
+    case 'collection.delete': {
+      const before = stored as CollectionRecord | undefined;
+      const isRule = one.kind === 'collection.rule';
+      return { kind: 'collection', ...named, before, after: collectionAfter(one, before), isRule };
+    }
+    case 'task.setState': {
+      const before = stored as TaskRecord | undefined;
+      return { kind: 'task', ...named, before, after: before && { ...before, state: one.state } };
+    }
+    case 'authority.rotate':
+      return { kind: 'authority', ...named, before: { step: one.step }, after: { step: one.step + 1 } };
+    case 'minion.ruled':
+    case 'repository.applied':
+    case 'scope.requireUnchanged':
+      return undefined;
+    default: {
+      // The rest put or delete a whole record.
+      one.kind satisfies
+        | Bookkeeping['kind']
+        | `${keyof typeof GETTERS | 'minion' | 'inventory'}.${'put' | 'create' | 'copy' | 'delete'}`;
+      const [kind = ''] = one.kind.split('.');
+      if (!(kind in GETTERS) && kind !== 'minion' && kind !== 'inventory') return undefined;
+      return {
+        kind,
+        ...named,
+        before: stored,
+        after: 'record' in one ? one.record : undefined,
+      } as RecordChange;
+    }
+  }
+}
+
+/** Returns the before and after of the pillars that users wrote for minions, outside a task. */
+export function receivedSides(pillars: readonly PillarChange[]): PillarDraft[] {
+  return pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat()).filter(reachesMinions);
+}
+
+/** Whether minions may get other scopes. */
+export function movesMinions(records: readonly RecordChange[]): boolean {
+  return records.some(({ kind }) => kind === 'minion' || kind === 'collection' || kind === 'master');
 }
 
 function nameOf(mutation: Mutation): Pick<RecordChange, 'id' | 'master'> {

@@ -7,7 +7,7 @@ import { startAttempts } from './attempts.ts';
 import { requirePassed } from './checks/run.ts';
 import { createKnownClock } from './clock.ts';
 import { writeBatch } from './commit.ts';
-import { checkMinions, checkPillar, checkRecords, evaluate, withRuled } from './evaluate.ts';
+import { checkMinions, checkRecord, checkRecords, evaluate, withRuled } from './evaluate.ts';
 import { predictHolds } from './foresee.ts';
 import { type PassParts, startPass, tryOut } from './pass.ts';
 import { openStage } from './stage.ts';
@@ -55,7 +55,7 @@ export function createEstate(given: Parts): Estate {
     const outcome = await checkMinions(parts, change, checked);
     if (tried !== undefined) return { ...outcome, held: tried };
     if (!change.showsEffects) return outcome;
-    const { held, faults } = await predictHolds(store, outcome, withRuled(outcome));
+    const { held, faults } = await predictHolds(store, withRuled(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
@@ -77,9 +77,12 @@ export function createEstate(given: Parts): Estate {
     rehearse,
     openStage() {
       const stage = openStage(store);
-      return { ...stage, add: (some) => parts.checkSyntax(some).then(() => stage.add(some)) };
+      return {
+        ...stage,
+        add: (some, records = []) => parts.checkSyntax(records).then(() => stage.add(some)),
+      };
     },
-    checkPillar: (asked, pillar) => checkPillar(parts, asked, pillar),
+    checkRecord: (asked, record) => checkRecord(parts, asked, record),
     incarnation: async () => (await parts.clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {
       const written = await writeBatch(store, { by, mutations, events });

@@ -9,6 +9,7 @@ import {
 import {
   type CollectionRecord,
   type InventoryRecord,
+  joinMemberships,
   type MinionRecord,
   namedCollections,
 } from '@colonnade/estate-store';
@@ -16,7 +17,7 @@ import { type Candidate, fitRuled, ruleHolds } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
-import { actorNamed, type Write } from '../../estate/pipeline-types.ts';
+import { actorNamed, type Outcome } from '../../estate/pipeline-types.ts';
 import { keyOf } from '../reach.ts';
 import { readRule } from './rule.ts';
 
@@ -145,8 +146,13 @@ export function changeOf(
  * Builds the write that sets rule-based memberships. A tick of 0 means that the minion is written earlier in the same
  * change.
  */
-export function writeRuled(changes: readonly Change[]): Required<Write> {
+export function writeRuled(changes: readonly Change[]): Outcome['ruled'] {
   return {
+    records: changes.map(({ minion: before, collections }) => {
+      const { byRule: _, ...rest } = before;
+      const after = { ...rest, ...joinMemberships(namedCollections(before), collections) };
+      return { kind: 'minion', id: before.id, master: before.master, before, after };
+    }),
     mutations: changes.map(({ minion: { master, id, tick }, collections }) => {
       return { kind: 'minion.ruled', master, id, expect: tick || undefined, collections };
     }),

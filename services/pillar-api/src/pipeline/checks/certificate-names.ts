@@ -1,13 +1,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { newValueOf } from '../../effects/mutated.ts';
 import { readChange } from '../../effects/read-change.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
+import { ofKind } from '../../estate/pipeline-types.ts';
 import { type Claim, findTakenNames } from '../../generated/protected-names.ts';
 import { certificatesIn } from '../../generated/slots.ts';
+import { movesMinions } from '../records.ts';
 import type { Check } from './check.ts';
-import { findGains, movesMinions } from './recipes.ts';
+import { findGains } from './recipes.ts';
 
 /**
  * Finds a minion that would gain a certificate with the name of a protected minion. Nothing waives this check, because
@@ -17,9 +18,9 @@ export const certificateNames: Check = {
   name: 'certificateNames',
   finds: "a certificate with a protected minion's name",
   reads: 'minions',
-  async run({ store }, { mutations }) {
-    const writesRecipe = mutations.some((one) => certificatesIn({ value: newValueOf(one) }).length > 0);
-    if (!writesRecipe && !(movesMinions(mutations) && (await hasOutlines(store)))) return [];
+  async run({ store }, { mutations, records }) {
+    const writesRecipe = ofKind(records, 'pillar').some(({ after }) => certificatesIn(after).length > 0);
+    if (!writesRecipe && !(movesMinions(records) && (await hasOutlines(store)))) return [];
     const protections = await store.listProtections();
     if (protections.length === 0) return [];
     const { claims, ...fleet } = await findClaims(store, mutations);

@@ -13,8 +13,8 @@ export type Check = {
   /** The manual's name for the problem that the check finds. */
   finds: string;
   /**
-   * Checks of `records` run first, and see an import or an apply a few records at a time, so they must be cheap. Checks
-   * of `minions` run once, after the minions have been compared.
+   * Checks of `records` run first, and see an import or an apply one record at a time, so they must be cheap. Checks of
+   * `minions` run once, after the minions have been compared, and see only the `records` that the outcome keeps.
    */
   reads: 'records' | 'minions';
   /** @throws ColonnadeError to end the request at once, even if it is a preview */
@@ -26,7 +26,7 @@ export type CheckParts = {
   references: ReferenceCache;
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   kms: Pick<Kms, 'listAuthorities'>;
-  checkSyntax(mutations: Change['mutations']): Promise<void>;
+  checkSyntax(records: Outcome['records']): Promise<void>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (Scope & { holder: string })[];
 };

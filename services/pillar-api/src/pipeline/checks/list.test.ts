@@ -8,7 +8,7 @@ import { type Principal, rightsOf } from '../../auth/authenticate.ts';
 import { importEstate } from '../../bulk/import.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
 import { foretell } from '../../estate/foretell.ts';
-import { actorNamed, type Change, type Door, ofKind } from '../../estate/pipeline-types.ts';
+import { actorNamed, type Change, type Door } from '../../estate/pipeline-types.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { type PlanAsk, type PlanParts, planFiles } from '../../git/plan.ts';
 import { DOORS } from '../doors.ts';
@@ -22,11 +22,12 @@ const names: Check = {
   finds: 'a name that is forbidden or unwise',
   reads: 'records',
   async run(_, { records }) {
-    const written = [...ofKind(records, 'pillar'), ...ofKind(records, 'collection')];
-    return written.flatMap(({ after }) => {
-      const detail = `${after?.name} is a bad name`;
-      if (after?.name === 'forbidden') return { detail, error: new ColonnadeError('unprocessable', detail) };
-      return after?.name.startsWith('unwise') ? { detail } : [];
+    return records.flatMap(({ id, after }) => {
+      if (after === undefined) return [];
+      const { name = id } = after as { name?: string };
+      const detail = `${name} is a bad name`;
+      if (name === 'forbidden') return { detail, error: new ColonnadeError('unprocessable', detail) };
+      return name.startsWith('unwise') ? { detail } : [];
     });
   },
 };
@@ -45,6 +46,7 @@ const given = {
   checkSyntax: async () => {},
   listSignInRoles: () => [],
   createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
+  schemas: { async check() {} },
   onWritten() {},
 };
 const estate = createEstate(given as unknown as Parameters<typeof createEstate>[0]);
@@ -89,12 +91,16 @@ test('a new check sees the pillars and the other records of an import', async ()
     const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
     return importEstate(parts, { stream, format: 'json', principal, actor, signal, ...flags });
   };
-  for (const record of [
-    { kind: 'pillar', tgt_type: 'root', value: 1 },
-    { kind: 'collection', id: 'imported' },
+  for (const named of [
+    (name: string) => ({ kind: 'pillar', tgt_type: 'root', name, value: 1 }),
+    (name: string) => ({ kind: 'collection', id: 'imported', name }),
+    (id: string) => ({ kind: 'master', id }),
+    (name: string) => ({ kind: 'template', id: 'template', name, schema: true }),
+    (id: string) => ({ kind: 'task', id, tpl_id: 'template', state: 'created', collections: ['imported'] }),
+    (id: string) => ({ kind: 'service', id, types: [] }),
   ]) {
-    await assert.rejects(send({ ...record, name: 'forbidden' }), REFUSAL);
-    const { warnings } = await send({ ...record, name: 'unwise' });
+    await assert.rejects(send(named('forbidden')), /line 1: forbidden is a bad name/u);
+    const { warnings } = await send(named('unwise'));
     assert.deepEqual(warnings, [{ line: 1, detail: 'unwise is a bad name' }]);
   }
 });

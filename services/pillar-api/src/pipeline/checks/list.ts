@@ -13,8 +13,8 @@ import { validity } from './validity.ts';
 export const CHECKS: readonly Check[] = [
   rights,
   validity,
-  syntax,
   outlived,
+  syntax,
   references,
   schemas,
   recipeLimit,

@@ -1,4 +1,5 @@
 // Checks `per: minion` recipes, whose cost and certificate names depend on the minions that receive them.
+
 import {
   type Authority,
   allowedNames,
@@ -9,20 +10,21 @@ import {
   minionTarget,
   startCall,
 } from '@colonnade/contracts';
-import { type EstateView, type Mutation, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
+import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
 import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
 import { canonicalText } from '@colonnade/value';
 import { recipeOf, showPath } from '@colonnade/value/outline';
 import { both } from '../../effects/compare.ts';
 import { allMinions, namedMinions } from '../../effects/effects.ts';
-import { type Minion, newValueOf } from '../../effects/mutated.ts';
+import type { Minion } from '../../effects/mutated.ts';
 import { inPieces } from '../../effects/pieces.ts';
 import { type EstateChange, readChange, sharedScopesOf } from '../../effects/read-change.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
-import type { Fault, PillarChange } from '../../estate/pipeline-types.ts';
+import { type Fault, ofKind, type PillarChange } from '../../estate/pipeline-types.ts';
 import { recipesIn, type Source } from '../../generated/slots.ts';
 import { keyOf } from '../../minions/reach.ts';
 import { recipeAt } from '../../secrets/outlines/made.ts';
+import { movesMinions } from '../records.ts';
 import { type Check, type CheckParts, ownNamesOf, type Subject } from './check.ts';
 
 const LIST_BUDGET_MS = 5000;
@@ -73,16 +75,11 @@ export const certificates: Check = {
   },
 };
 
-/** Whether minions may get other scopes. */
-export function movesMinions(mutations: readonly Mutation[]): boolean {
-  return mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind));
-}
-
 /** Like `findGains`, but reads no minion unless the whole estate would have more than `fewest` recipes. */
 async function* findGainsAbove(fewest: number, { store, references }: CheckParts, subject: Subject) {
-  const { mutations } = subject;
-  let most = mutations.reduce((sum, one) => sum + recipesIn({ value: newValueOf(one) }).length, 0);
-  if (most === 0 && !movesMinions(mutations)) return;
+  const { mutations, records } = subject;
+  let most = ofKind(records, 'pillar').reduce((sum, { after }) => sum + recipesIn(after).length, 0);
+  if (most === 0 && !movesMinions(records)) return;
   if (most <= fewest && (await hasOutlines(store)))
     for (const count of (await references()).recipes.values()) most += count;
   if (most <= fewest) return;

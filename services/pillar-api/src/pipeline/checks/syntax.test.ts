@@ -5,6 +5,7 @@ import { type CollectionRule, MERGE_OPTIONS, rootTarget } from '@colonnade/contr
 import type { Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { ruleText } from '../../minions/membership/rule.ts';
+import { compareRecord } from '../records.ts';
 import { createSyntaxCheck } from './syntax.ts';
 
 const setRule = (rule: CollectionRule): Mutation => ({
@@ -21,7 +22,10 @@ const create = (name: string, value: Value): Mutation => ({
 test('like and a default strategy wait for the last merger of 0.4.0, and its own syntax does not', async () => {
   const abilities = ['review', 'markers'];
   const listServices = async () => [{ name: 'pillar-merger', abilities }];
-  const check = createSyntaxCheck({ listServices } as unknown as Bus, { getPillar: async () => undefined });
+  const checkSyntax = createSyntaxCheck({ listServices } as unknown as Bus);
+  const stored = { id: 'web', name: 'web', parentId: undefined, owner: 'ann', tick: 1 };
+  const check = (mutations: Mutation[]) =>
+    checkSyntax(mutations.flatMap((one) => compareRecord(one, 'rule' in one ? stored : undefined) ?? []));
   const negation = setRule({ not: { field: 'minion_id', op: 'exists' } });
   const like = setRule({ not: { any: [{ field: 'os.name', op: 'like', pattern: 'debian' }] } });
   const value = { '*': { default: 'deep' } };
