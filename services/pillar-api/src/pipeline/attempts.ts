@@ -1,9 +1,11 @@
 // Decides whether a change starts over after another write lands between its checks and its commit.
+
 import { ColonnadeError, detailsOf } from '@colonnade/contracts';
 import type { Estate, Written } from '../estate/estate.ts';
 import { type Change, NoEmergency, type Outcome } from '../estate/pipeline-types.ts';
 import { isOutdated, writeRuled } from '../minions/membership/settle.ts';
 import type { KnownClock } from './clock.ts';
+import { rulesOf } from './doors.ts';
 import { deletesCollection } from './stage.ts';
 import type { Turns } from './turns.ts';
 
@@ -85,8 +87,10 @@ function isOvertaken(thrown: unknown): boolean {
 }
 
 /** Whether the same mutations might succeed after the pipeline completes and checks them again. */
-function mayPassUnchanged({ proposal, showsEffects }: Change, { ruled }: Outcome, thrown: unknown): boolean {
+function mayPassUnchanged(change: Change, { ruled }: Outcome, thrown: unknown): boolean {
   // A proposal must be planned again, because its approvals are tied to its effects.
-  if (proposal !== undefined) return false;
-  return isRaced(thrown) || (!showsEffects && ruled.mutations.length > 0 && isOutdated(thrown));
+  if (change.proposal !== undefined) return false;
+  return (
+    isRaced(thrown) || (!rulesOf(change).keepsMembers && ruled.mutations.length > 0 && isOutdated(thrown))
+  );
 }

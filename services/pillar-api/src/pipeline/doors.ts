@@ -1,4 +1,4 @@
-import type { Actor, Door } from '../estate/pipeline-types.ts';
+import type { Actor, Change, Door } from '../estate/pipeline-types.ts';
 
 /**
  * What happens if a check finds a problem. `warn` turns it into a warning. `report` allows the change silently, so only
@@ -21,6 +21,8 @@ export type DoorRules = {
   passesHarmless?: true;
   /** The events of rule-based members come before those of deleted collections and of pillars, instead of last. */
   announcesMembersFirst?: true;
+  /** Its caller has seen the rule-based memberships, so a retry must not compute others. */
+  keepsMembers?: true;
   /** Nobody asked for the change, so protections don't hold it, and it is not the result of a request. */
   isAutomatic?: true;
 };
@@ -41,6 +43,7 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
     waivesNothing: true,
     saltNames: 'all',
     announcesMembersFirst: true,
+    keepsMembers: true,
   },
   import: {
     changes: 'an import',
@@ -73,6 +76,30 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
     isAutomatic: true,
   },
 };
+
+/** The differences of an import or an apply, even if it has become a proposal. */
+const BULK = {
+  /** It brings its own events and deletions of generated values. */
+  isComplete: true,
+  /** Its records stream, so a directive is checked against the stored technique. */
+  findsStored: true,
+  /** It may not list all of its records, so it conflicts with every concurrent change. */
+  claimsAll: true,
+};
+
+/** The differences of a stored proposal, whichever door it came through. */
+const PROPOSAL = {
+  isComplete: true,
+  /** approvals/standing.ts checks the rights of its author instead of the caller's. */
+  hasNoCaller: true,
+  /** If it changes a rule, its approvals cover only the members that it was planned with. */
+  pinsMembers: true,
+  announcesMembersFirst: undefined,
+};
+
+export function rulesOf({ door, bulk, proposal }: Pick<Change, 'door' | 'bulk' | 'proposal'>) {
+  return { ...DOORS[door], ...(bulk && BULK), ...(proposal && PROPOSAL) };
+}
 
 /** Whether a check refuses changes at this door, unless it is waived. */
 export function refuses(door: Door, check: string): boolean {

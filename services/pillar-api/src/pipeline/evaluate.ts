@@ -9,7 +9,7 @@ import { asDenied, mayBreakMerges } from './checks/rights.ts';
 import { requirePassed, runChecks } from './checks/run.ts';
 import { basisOf, joinBases } from './claims.ts';
 import { compareMinions, type EffectParts } from './compare.ts';
-import { refuses, verdictsOf } from './doors.ts';
+import { refuses, rulesOf, verdictsOf } from './doors.ts';
 import { deriveEvents, eventsOf } from './events.ts';
 import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';
@@ -27,11 +27,10 @@ const SKIPPED_MS = 10_000;
  * @param isRepeat whether another write has landed since the change's preview
  */
 export async function evaluate(parts: EvaluateParts, change: Change, isRepeat: boolean): Promise<Outcome> {
-  const { previewed, showsEffects } = change;
+  const { previewed } = change;
   let outcome = isRepeat ? undefined : previewed;
   if (outcome === undefined) {
-    // If the user has already seen the effects, keep the same memberships and repeat only the checks of minions.
-    const checked = (showsEffects && previewed) || (await checkRecords(parts, change));
+    const checked = (rulesOf(change).keepsMembers && previewed) || (await checkRecords(parts, change));
     outcome = await checkMinions(parts, { ...change, showsEffects: false }, checked);
   }
   return { ...outcome, events: eventsOf(change, outcome) };
@@ -43,15 +42,14 @@ export async function evaluate(parts: EvaluateParts, change: Change, isRepeat: b
  */
 export async function checkRecords(parts: EvaluateParts, change: Change): Promise<Outcome> {
   const { store } = parts;
-  const { bulk, proposal, known } = change;
-  // Planners and stored proposals bring their own deletions and events.
-  const isNew = bulk === undefined && proposal === undefined;
-  const asked = isNew ? await completeDeletions(store, change.mutations) : change.mutations;
+  const { isComplete, pinsMembers } = rulesOf(change);
+  const { known, bulk: { records: streamed } = {} } = change;
+  const asked = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
   const ruleBasis = await readRuleBasis(parts, change);
   const { minions, ...completed } = await completeMemberships(store, asked, change);
-  const records = bulk?.records ?? (await compareRecords(store, completed.mutations, { known, minions }));
+  const records = streamed ?? (await compareRecords(store, completed.mutations, { known, minions }));
   // A planner has already passed its records to `checkRecord`.
-  const unchecked = { ...completed, records: bulk?.records ? [] : records, effects: undefined };
+  const unchecked = { ...completed, records: streamed ? [] : records, effects: undefined };
   const found = await runChecks(parts, 'records', subjectOf(store, change, unchecked));
   const grains = await completeGrains(parts, completed.mutations);
   return {
@@ -61,8 +59,8 @@ export async function checkRecords(parts: EvaluateParts, change: Change): Promis
     records,
     pillars: ofKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
-    events: [...grains.events, ...(isNew ? deriveEvents({ records }) : [])],
-    basis: joinBases(grains.basis, proposal && !completed.changesRules ? undefined : ruleBasis),
+    events: [...grains.events, ...(isComplete ? [] : deriveEvents({ records }))],
+    basis: joinBases(grains.basis, pinsMembers && !completed.changesRules ? undefined : ruleBasis),
     effects: undefined,
     isForced: false,
     held: [],
@@ -84,11 +82,12 @@ export async function checkRecord(
  * @throws ColonnadeError as for `findEffects`
  */
 export async function checkMinions(parts: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
-  const { door, actor, bulk, proposal } = change;
+  const { door, actor } = change;
+  const { hasNoCaller, claimsAll, pinsMembers } = rulesOf(change);
   const written = withRuled(outcome);
   const waived = verdictsOf(door, actor);
   const isOverridden = refuses(door, 'references') && waived.references !== 'refuse';
-  const principal = isOverridden && proposal === undefined ? actor.request?.principal : undefined;
+  const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
   const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
@@ -99,7 +98,7 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
   );
   const subject = subjectOf(parts.store, change, { ...written, effects });
   const found = await runChecks(parts, 'minions', subject, verdicts);
-  const basis = basisOf({ ...compared, records: written.records, claimsAll: bulk !== undefined, verdicts });
+  const basis = basisOf({ ...compared, records: written.records, claimsAll, verdicts });
   return {
     ...outcome,
     effects,
@@ -108,7 +107,7 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
     warnings: [...outcome.warnings, ...warnings, ...found.warnings],
     isForced: actor.force && verdicts.references !== 'refuse',
     // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
-    basis: proposal ? joinBases(basis, outcome.basis) : (basis ?? outcome.basis),
+    basis: pinsMembers ? joinBases(basis, outcome.basis) : (basis ?? outcome.basis),
   };
 }
 
@@ -117,9 +116,9 @@ function subjectOf(
   { door, actor, bulk, proposal, showsEffects = false, principal: lent }: Change,
   { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
 ): Subject {
-  const principal = proposal === undefined ? (lent ?? actor.request?.principal) : undefined;
-  // Imports and applies check directives against the stored techniques, so their proposals do too.
-  const findPillar = findAfter(store, bulk === undefined ? ofKind(records, 'pillar') : []);
+  const { hasNoCaller, findsStored } = rulesOf({ door, bulk, proposal });
+  const principal = hasNoCaller ? undefined : (lent ?? actor.request?.principal);
+  const findPillar = findAfter(store, findsStored ? [] : ofKind(records, 'pillar'));
   return { door, actor, bulk, proposal, showsEffects, records, mutations, effects, principal, findPillar };
 }
 

@@ -7,7 +7,7 @@ import {
   ofKind,
   type PillarChange,
 } from '../estate/pipeline-types.ts';
-import { DOORS } from './doors.ts';
+import { rulesOf } from './doors.ts';
 
 /**
  * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
@@ -21,8 +21,8 @@ export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft
  * Appends the events for rule-based memberships. An apply is the exception: it emits them before its collection
  * deletions and pillar changes. Subscribers may rely on both orderings.
  */
-export function withRuledEvents({ door, proposal }: Change, { events, ruled }: Outcome): OutboxDraft[] {
-  const isApply = DOORS[door].announcesMembersFirst && proposal === undefined;
+export function withRuledEvents(change: Change, { events, ruled }: Outcome): OutboxDraft[] {
+  const isApply = rulesOf(change).announcesMembersFirst;
   const at = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
   const cut = isApply && at >= 0 ? at : events.length;
   return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
