@@ -12,6 +12,8 @@ const TRAITS: Readonly<Record<Trait | NonNullable<DoorRules['saltNames']>, strin
   written: 'writing a pillar that controls Salt needs its own permission',
   reservesPolicyNames: "a pillar that takes a policy's name must be a valid policy",
   passesHarmless: 'protections hold it only if it changes a membership or a referenced grain',
+  copiesRecords:
+    "another user's records need `collection:assign-owner`, and encrypted values and tasks that deliver a token need `secret:reveal`",
   keepsMembers: 'it commits the rule-based memberships that its plan showed, or plans again',
   announcesMembersFirst:
     'the events of rule-based members come before those of deleted collections and pillars',

@@ -1,21 +1,14 @@
 import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
 import { namedCollections, wholeRecord } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { requirePermission } from '../auth/rights.ts';
 import { inventoryEvent } from '../estate/estate-events.ts';
 import { refuse } from '../estate/refuse.ts';
 import { serveField } from '../estate/view-fields.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
-import {
-  isUnchanged,
-  type Of,
-  type Planned,
-  type Planning,
-  requireEstatePermission,
-  shown,
-  unknownMaster,
-} from './planned.ts';
+import { isUnchanged, type Of, type Planned, type Planning, shown, unknownMaster } from './planned.ts';
 
 export async function planCollection(
   { principal, lookup }: Planning,
@@ -46,8 +39,6 @@ export async function planCollection(
     after: collectionOf(record, rule),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  if (found === undefined && owner !== principal.sub)
-    requireEstatePermission(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
   return { ...planned, change: isRuled ? { ...put, rule } : put };
 }
@@ -148,7 +139,8 @@ export async function planService(
   const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
   const planned = { kind: 'service', key: id, stored: found, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  requireEstatePermission(principal, 'service:write');
+  // Check early, because planning a subscription uses other services.
+  requirePermission(principal.access.whole, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
   const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
   const receiving = subscription && { subscription: await subscriptions.plan(subscription, subscriber) };

@@ -2,14 +2,7 @@ import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@col
 import { refuse } from '../estate/refuse.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
-import {
-  isUnchanged,
-  type Of,
-  type Planned,
-  type Planning,
-  requireEstatePermission,
-  shown,
-} from './planned.ts';
+import { isUnchanged, type Of, type Planned, type Planning, shown } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema) */
 export async function planTemplate(
@@ -34,9 +27,9 @@ export async function planTemplate(
 /**
  * A new task is imported as is, even if it has ended. For an existing task, only the state can change, and only
  * forward.
- * @throws ColonnadeError unprocessable | conflict (invalid state transition) | forbidden
+ * @throws ColonnadeError unprocessable | conflict (invalid state transition)
  */
-export async function planTask({ principal, lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
+export async function planTask({ lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
   const found = await lookup.getTask(asked.id);
   const copy = copyOf(asked, found);
   const planned = {
@@ -54,8 +47,6 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
         'no such template; it must be in the estate, or come before this record in the file',
       );
     }
-    // The file chooses which minions get the task's token, so the caller must be allowed to reveal secrets.
-    if (isLive && copy.delivery !== undefined) requireEstatePermission(principal, 'secret:reveal');
     return { ...planned, change: { kind: 'task.copy', record: copy } };
   }
   if (found.delivery !== copy.delivery)

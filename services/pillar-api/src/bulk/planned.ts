@@ -1,4 +1,4 @@
-import { type BulkRecord, ColonnadeError, type Permission, type PillarContext } from '@colonnade/contracts';
+import { type BulkRecord, ColonnadeError, type PillarContext } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -11,7 +11,6 @@ import type {
 } from '@colonnade/estate-store';
 import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requirePermission } from '../auth/rights.ts';
 import type { RecordChange, StoredRecord } from '../estate/pipeline-types.ts';
 import type { OutlivedStore } from '../generated/outlived.ts';
 import { compareRecord } from '../pipeline/records.ts';
@@ -80,14 +79,6 @@ export function shown(before: object | undefined, after: object): { before?: Val
 
 export function isUnchanged({ before, after }: { before?: Value; after: Value }): boolean {
   return before !== undefined && valuesEqual(before, after);
-}
-
-/**
- * Requires a permission for the whole estate, because scoped roles are not enough for an import.
- * @throws ColonnadeError `forbidden`
- */
-export function requireEstatePermission({ access }: Principal, permission: Permission): void {
-  requirePermission(access.whole, permission);
 }
 
 export function unknownMaster(): ColonnadeError {

@@ -111,6 +111,8 @@ type Drafted<R> = Sides<R, Partial<R>>;
 export type PillarChange = Sides<PillarDraft> & {
   /** The value comes from the pillar's history. */
   isRestored?: boolean;
+  /** The value arrived encrypted. Only the planner of an import can tell. */
+  isCopied?: boolean;
   /** The pillar is deleted along with its history. If it was deleted earlier, `before` is undefined too. */
   isPurged?: boolean;
   /** The pillar's earlier values are removed from its history. */

@@ -21,6 +21,8 @@ export type DoorRules = {
   passesHarmless?: true;
   /** The events of rule-based members come before those of deleted collections and of pillars, instead of last. */
   announcesMembersFirst?: true;
+  /** A file chooses owners, ciphertext and the receivers of tasks' tokens, which takes an admin's permissions. */
+  copiesRecords?: true;
   /** Its caller has seen the rule-based memberships, so a retry must not compute others. */
   keepsMembers?: true;
   /** Nobody asked for the change, so protections don't hold it, and it is not the result of a request. */
@@ -50,6 +52,7 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
     // An export must remain importable, even if its estate had problems or predates a limit.
     except: { references: 'report', certificates: 'report', recipeLimit: 'warn' },
     saltNames: 'written',
+    copiesRecords: true,
   },
   membership: {
     changes: "a minion's collections, a collection's parent, a master's environments",

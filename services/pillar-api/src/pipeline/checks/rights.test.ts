@@ -1,7 +1,14 @@
 // These changes come straight to the pipeline, as they would from a route that forgot to check its caller.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { collectionTarget, type Role, rootTarget, type ScopedRole, startCall } from '@colonnade/contracts';
+import {
+  collectionTarget,
+  type Role,
+  rootTarget,
+  type ScopedRole,
+  startCall,
+  taskTemplateTarget,
+} from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
 import { type Principal, rightsOf } from '../../auth/authenticate.ts';
@@ -39,6 +46,11 @@ const putCollection = (id: string, parentId?: string): Mutation => ({
   expect: id === 'shop' && parentId !== 'web' ? undefined : 'absent',
   record: { id, name: id, parentId, owner: 'ann' },
 });
+const putForBob = (id: string, parentId?: string): Mutation => ({
+  kind: 'collection.put',
+  expect: 'absent',
+  record: { id, name: id, parentId, owner: 'bob' },
+});
 const create = (name: string, target = rootTarget): Mutation => ({
   kind: 'pillar.create',
   record: { pid: name, ...target, name, value: 'x', isSecret: false },
@@ -56,6 +68,8 @@ const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
   ['membership', putCollection('db'), WEB, 'collection:write'],
   ['membership', putCollection('shop', 'web'), 'viewer', 'collection:write'],
   ['membership', putCollection('shop', 'db'), WEB, 'collection:write'],
+  ['membership', putForBob('bobs'), 'editor', 'collection:assign-owner'],
+  ['import', putForBob('child', 'bobs'), 'editor', 'collection:assign-owner'],
   ['membership', joining('db'), { role: 'editor', tgt_types: ['minion'] }, 'minion:write'],
   ['pillar', create('port', collectionTarget('db', 'ann')), WEB, 'pillar:write'],
   ['pillar', create('motd'), { role: 'editor', name_prefixes: ['app_'] }, 'pillar:write'],
@@ -70,6 +84,7 @@ const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
     WEB,
     'pillar:write',
   ],
+  ['import', create('size', taskTemplateTarget('t', 'bob')), 'editor', 'collection:assign-owner'],
   ['minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }, WEB, 'minion:write'],
 ];
 

@@ -1,7 +1,7 @@
 // The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
 // checks earlier only to guard what it reads or decrypts.
 import { ColonnadeError, type Permission } from '@colonnade/contracts';
-import { type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { isEndState, type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import {
   requireNamePermission,
@@ -55,6 +55,9 @@ export async function requireRights(
   record: RecordChange,
 ): Promise<void> {
   const { id: tgtId, master = '' } = record;
+  if (DOORS[door].copiesRecords)
+    for (const permission of needsOfCopy(principal, record))
+      requirePermission(principal.access.whole, permission);
   switch (record.kind) {
     case 'pillar':
       return await requirePillar(parts, principal, door, record);
@@ -73,6 +76,18 @@ export async function requireRights(
     default:
       return requirePermission(principal.access.whole, ESTATE_WIDE[record.kind]);
   }
+}
+
+function* needsOfCopy({ sub }: Principal, record: RecordChange): Generator<Permission> {
+  const { kind, before, after } = record;
+  if (after === undefined) return;
+  if (kind === 'collection' && before === undefined && after.owner !== sub) yield 'collection:assign-owner';
+  if (kind === 'task' && before === undefined && after.delivery && !isEndState(after.state ?? 'created'))
+    yield 'secret:reveal';
+  if (kind !== 'pillar') return;
+  if (record.isCopied) yield 'secret:reveal';
+  const isOfOtherUser = after.tgtType === 'task_tpl' && !after.pillarenv.endsWith(`;user:${sub}`);
+  if (isOfOtherUser) yield 'collection:assign-owner';
 }
 
 async function requirePillar(parts: PlaceParts, principal: Principal, door: Door, pillar: PillarChange) {
@@ -100,6 +115,9 @@ async function requireCollection(
     requireOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
   if (isRule || (after !== undefined && after.rule !== before?.rule))
     requirePermission(principal.access.whole, 'minion:write');
+  // A child inherits its owner.
+  if (before === undefined && after && after.parentId === undefined && after.owner !== principal.sub)
+    requirePermission(principal.permissions, 'collection:assign-owner');
   await requireAt(before?.id ?? after?.parentId ?? id);
   if (before === undefined || after === undefined || before.parentId === after.parentId) return;
   if (after.parentId === undefined) requirePermission(principal.access.whole, 'collection:write');
