@@ -1,7 +1,13 @@
 // A new host never gets the values of a deleted predecessor, and keeps its proposal even if it boots early.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { BULK_MEDIA_TYPES, estateGenerate, estateRegisterMinion, startCall } from '@colonnade/contracts';
+import {
+  BULK_MEDIA_TYPES,
+  estateGenerate,
+  estateRegisterMinion,
+  kmsFields,
+  startCall,
+} from '@colonnade/contracts';
 import { ANY, apply, approve, ask, assertRefused, NEW, ok, type Row, type User } from './reviewers.ts';
 import { type ApiWorld, startWorld } from './support.ts';
 
@@ -32,11 +38,11 @@ const reveal = async ({ pid }: Row) => Object((await ok(admin, `POST /pillars/${
 const restore = ({ pid, clock }: Row, headers: object, query = '') =>
   ok(admin, `POST /pillars/${pid}/restore${query}`, { tick: clock }, headers);
 
-async function addLogin(id: string) {
+async function addLogin(id: string, name = 'login') {
   await addHost(id);
   const outline = { pw: PASSWORD, key: { '!secret': 'from the vendor' } };
   const target = { tgt_type: 'minion', master: 'edge', minion_id: id };
-  const pillar = await ok(admin, 'POST /pillars', { ...target, name: 'login', outline });
+  const pillar = await ok(admin, 'POST /pillars', { ...target, name, outline });
   return { pillar, stolen: await reveal(pillar) };
 }
 
@@ -81,6 +87,25 @@ describe('a generated value does not come back after its minion was deleted', ()
     const done = await ok(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
     assert.deepEqual(done.warnings, preview.warnings);
     await assertRenewed(pillar, stolen);
+  });
+
+  test('and a restore that is refused or only previewed generates nothing', async () => {
+    const { pillar } = await addLogin('refused', 'schedule');
+    await remove(`/pillars/${pillar.pid}`);
+    await rebuild('refused');
+    const editor = { ...(await world.tokenOf(['editor'])), url: world.api.url };
+    const witness = await world.bus.witness();
+    const requests = witness.subscribe(kmsFields.subject);
+    await witness.flush();
+    const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
+    const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
+    for (const answer of [
+      await ask(editor, 'POST /scopes/restore', body, { 'if-match': preview.etag }),
+      await ask(editor, `POST /pillars/${pillar.pid}/restore`, { tick: pillar.clock }, NEW),
+    ])
+      assertRefused(answer, 403, /pillar:salt-control/u);
+    await witness.flush();
+    assert.equal(requests.getReceived(), 0);
   });
 
   test('through a proposal from before the deletion', async () => {

@@ -74,22 +74,17 @@ export function warnOfOutlived(name: string, { path }: FoundMarker): string {
   return `${showPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
 }
 
-/**
- * Prepares a pillar from the history for a restore, by generating its outlived values again.
- * @throws ColonnadeError from crypto-kms
- */
-export async function renewOutlived(
-  { store, kms }: { store: OutlivedStore; kms: Pick<Kms, 'changeFields'> },
-  pillar: PillarDraft,
-  call: Call,
-): Promise<{ record: PillarDraft; warnings: string[] }> {
+/** Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived values. */
+export async function planRenewal(store: OutlivedStore, pillar: PillarDraft) {
   const outlived = await findOutlived(store, pillar);
+  const warnings = outlived.map((one) => warnOfOutlived(pillar.name, one));
   const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
-  if (stored === undefined) return { record: pillar, warnings: [] };
+  if (stored === undefined) return { draft: pillar, warnings };
   const plan = planOutline(stored.value, forgetValues(stored.value, outlived));
-  const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
-  return {
-    record: { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) },
-    warnings: outlived.map((one) => warnOfOutlived(pillar.name, one)),
+  const draft = { ...pillar, value: joinOutline(pillar.value, { ...stored, value: plan.outline }) };
+  const generate = async (kms: Pick<Kms, 'changeFields'>, call: Call): Promise<PillarDraft> => {
+    const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
+    return { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) };
   };
+  return { draft, warnings, generate };
 }

@@ -6,16 +6,18 @@ import {
   type PillarContext,
   pillarAad,
 } from '@colonnade/contracts';
-import type { PillarRecord, PillarVersion } from '@colonnade/estate-store';
+import type { PillarDraft, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { renewOutlived } from '../generated/outlived.ts';
+import type { Change } from '../estate/pipeline-types.ts';
+import { planRenewal } from '../generated/outlived.ts';
 import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
+import { requirePassed } from '../pipeline/checks/run.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
 import { refuseGenerated, withExistingPillarPath } from './pillars.ts';
@@ -41,16 +43,18 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = now;
         const value = await valueFor(kms, principal, version, now, call);
         const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
-        const { record, warnings } = await renewOutlived({ store: estate.store, kms }, past, call);
-        const { clock, atMs } = await estate
-          .submit({
-            door: 'pillar',
-            actor,
-            mutations: [{ kind: 'pillar.restore', expectTick: now.tick, record }],
-          })
-          .catch(async (thrown) => {
-            throw await withExistingPillarPath(estate, record, thrown);
-          });
+        const { draft, warnings, generate } = await planRenewal(estate.store, past);
+        const changeOf = (record: PillarDraft): Change => ({
+          door: 'pillar',
+          actor,
+          mutations: [{ kind: 'pillar.restore', expectTick: now.tick, record }],
+        });
+        // Check first, so that a refused restore issues no certificate.
+        if (generate) requirePassed(await estate.preview(changeOf(draft)));
+        const record = (await generate?.(kms, call)) ?? draft;
+        const { clock, atMs } = await estate.submit(changeOf(record)).catch(async (thrown) => {
+          throw await withExistingPillarPath(estate, record, thrown);
+        });
         const written = {
           createdBy,
           createdAtMs,

@@ -11,9 +11,9 @@ import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { pidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor } from '../estate/pipeline-types.ts';
+import type { Actor, Change } from '../estate/pipeline-types.ts';
 import { summarise } from '../estate/reasons.ts';
-import { findOutlived, renewOutlived, warnOfOutlived } from '../generated/outlived.ts';
+import { findOutlived, planRenewal, warnOfOutlived } from '../generated/outlived.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
   arrange,
@@ -25,6 +25,7 @@ import {
 } from '../history/scope-changes.ts';
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
+import { requirePassed } from '../pipeline/checks/run.ts';
 import type { Parts } from './parts.ts';
 
 type Asked = z.output<typeof zScopeRestore>;
@@ -68,14 +69,14 @@ export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Rou
       checkFree(changes);
       const puts = await arrange(deps, { pillarenv, at }, changes);
       const { remove } = changes;
-      const written = await estate.submit({
+      const changeOf = (mutations: readonly Mutation[]): Change => ({
         door: 'pillar',
         actor,
-        mutations: [
-          { kind: 'scope.requireUnchanged', pillarenv, since },
-          ...(await mutationsOf(deps, remove, puts)),
-        ],
+        mutations: [{ kind: 'scope.requireUnchanged', pillarenv, since }, ...mutations],
       });
+      // Check first, so that a refused restore issues no certificate.
+      if (warnings) requirePassed(await estate.preview(changeOf(await mutationsOf(deps, remove, puts))));
+      const written = await estate.submit(changeOf(await mutationsOf(deps, remove, puts, true)));
       const env = parseEnv(pillarenv);
       const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
       summarise(`${quantity(puts.length + remove.length, 'pillar')} of ${scope}`);
@@ -121,10 +122,9 @@ async function checkParts(
   }
   // Check the final state first. The intermediate ones matter only if a reference or a schema depends on the pillars.
   for (const [i, mutations] of [...states.splice(-1), ...states].entries()) {
-    const { faults, effects } = await estate.preview({ door: 'pillar', actor, mutations });
-    const refusal = faults.find(({ isRefused }) => isRefused);
-    if (refusal !== undefined) throw refusal.error;
-    if (i === 0 ? effects === undefined : performance.now() > endMs) return;
+    const outcome = await estate.preview({ door: 'pillar', actor, mutations });
+    requirePassed(outcome);
+    if (i === 0 ? outcome.effects === undefined : performance.now() > endMs) return;
   }
 }
 
@@ -177,19 +177,24 @@ async function findWarnings({ store }: Deps, { create, update }: ScopeChanges) {
   return warnings.length === 0 ? undefined : warnings;
 }
 
-/** Deletions come first, because they free up names. */
+/**
+ * Deletions come first, because they free up names.
+ * @param generates whether to generate outlived values again, which a preview doesn't need
+ */
 async function mutationsOf(
   deps: Deps,
   remove: ScopeChanges['remove'],
   puts: readonly ScopeChange[],
+  generates = false,
 ): Promise<Mutation[]> {
   const mutations = remove.map(
     (now): Mutation => ({ kind: 'pillar.delete', pid: now.pid, expectTick: now.tick }),
   );
   for (const { past, now } of puts) {
     const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
-    const draft = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
-    const { record } = await renewOutlived(deps, draft, deps.call);
+    const renewal = await planRenewal(deps.store, { pid, tgtType, tgtId, pillarenv, name, value, isSecret });
+    const record =
+      generates && renewal.generate ? await renewal.generate(deps.kms, deps.call) : renewal.draft;
     mutations.push({ kind: 'pillar.restore', expectTick: now.tick, record });
   }
   return mutations;
