@@ -18,7 +18,7 @@ import { keyOf } from '../minions/reach.ts';
 import { basisOfGrains } from './claims.ts';
 import type { EffectParts } from './compare.ts';
 
-type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections'>;
+type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;
 
 /**
  * Finds inventories that change a grain referenced by one of their minion's pillars. Protections apply to these
