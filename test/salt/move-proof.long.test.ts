@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { generatedCases } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyLibrary } from '../support/salt.ts';
@@ -12,6 +14,9 @@ import { tempDir } from '../support/temp.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
+
+/** A line of the checker's output. */
+type Report = { tree: number; faults: string[] } | { summary: string };
 
 test('a new minion gets what Salt would give it if the unproved files were empty', {
   skip: await reasonToSkip(),
@@ -31,8 +36,8 @@ test('a new minion gets what Salt would give it if the unproved files were empty
     'salt-3008',
     await readRequirements(path.join(here, 'requirements-3008.txt')),
   );
-  const running = promisify(execFile)(python, [path.join(here, 'proof', 'check_guarantee.py')], {
-    maxBuffer: 2 ** 26,
+  const checker = spawn(python, [path.join(here, 'proof', 'check_guarantee.py')], {
+    signal: t.signal,
     env: {
       ...process.env,
       PYTHONPATH: [folder.path, path.join(here, '../../infra/salt')].join(path.delimiter),
@@ -43,9 +48,22 @@ test('a new minion gets what Salt would give it if the unproved files were empty
     },
   });
   const settings = { masters, seed, folder: folder.path, token_file: secrets.adminTokenFile };
-  running.child.stdin?.end(JSON.stringify(settings));
-  const { stdout } = await running.catch(({ stdout, stderr }) =>
-    assert.fail(`seed ${seed}: ${stdout}${stderr}`),
-  );
-  t.diagnostic(stdout.trim());
+  const ended = Promise.all([once(checker, 'close'), text(checker.stderr)]);
+  checker.stdin.end(JSON.stringify(settings));
+  // Each tree is a test of its own, because the runner stops a file that stays silent.
+  let checked = 0;
+  for await (const line of createInterface(checker.stdout)) {
+    const report: Report = JSON.parse(line);
+    if ('summary' in report) {
+      t.diagnostic(report.summary);
+      continue;
+    }
+    checked++;
+    await t.test(`tree ${report.tree} of seed ${seed}`, () =>
+      assert.ok(report.faults.length === 0, report.faults.join('\n')),
+    );
+  }
+  const [[code], stderr] = await ended;
+  assert.equal(code, 0, `seed ${seed}: ${stderr}`);
+  assert.equal(checked, masters.length);
 });

@@ -117,8 +117,12 @@ def describe(tree: Tree, grains: dict, found: list[str]) -> str:
     return "\n".join([*found, f"for {grains}", f"with {tree.config}, inventory_grains: {tree.sent}", files])
 
 
+def announce(number: int, faults: list[str]) -> None:
+    print(json.dumps({"tree": number, "faults": faults}), flush=True)
+
+
 def main(settings: dict) -> None:
-    generator, faults, reading, proved, compared = Generator(settings["seed"]), [], 0, 0, 0
+    generator, reading, proved, compared = Generator(settings["seed"]), 0, 0, 0
     with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
         # Fork before Salt starts any thread.
         process.submit(int).result()
@@ -128,7 +132,7 @@ def main(settings: dict) -> None:
             make_valid(master, tree, generator)
             report = process.submit(exporter.export, str(master.folder / "master"), settings["token_file"]).result()
             if not report["summary"].startswith("Imported. All"):
-                faults.append(f"tree {number}: {describe(tree, {}, [report['summary'], *report['problems']])}")
+                announce(number, [describe(tree, {}, [report["summary"], *report["problems"]])])
                 continue
             listed = {entry["file"] for entry in report["not_proved"]}
             assert listed <= tree.files().keys(), listed
@@ -136,18 +140,18 @@ def main(settings: dict) -> None:
             readers = [name for name, part in tree.parts.items() if name != "top" and "grains" in str(part)]
             reading += len(readers)
             proved += sum(not listed & {"top.sls", f"{name}/init.sls"} for name in readers)
-            seen = set()
+            seen, faults = set(), []
             for grains in tree.future.values():
                 wanted = master.from_files(grains)
                 compared += "_errors" not in wanted
                 found = list(violations(master.from_colonnade(grains), wanted, tree))
                 if fresh := [one for one in found if one.split()[0] not in seen]:
                     seen.update(one.split()[0] for one in fresh)
-                    faults.append(f"tree {number}: {describe(tree, grains, fresh)}")
+                    faults.append(describe(tree, grains, fresh))
+            announce(number, faults)
     assert not any(name.startswith("colonnade_salt.lib.export") for name in sys.modules)
-    print(f"{proved} of {reading} files that read grains are proved, and {compared} new minions render without errors")
-    if faults:
-        sys.exit("\n".join(faults))
+    summary = f"{proved} of {reading} files that read grains are proved, and {compared} new minions render"
+    print(json.dumps({"summary": summary}))
     assert proved >= reading / 3, "an export that lists everything proves nothing"
     assert compared >= len(settings["masters"]), "a minion whose files fail is compared only in part"
 
