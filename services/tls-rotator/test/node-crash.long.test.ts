@@ -26,7 +26,12 @@ describe('a node whose rotator dies', {
   let session: NodeSession;
   let access: Access;
   before(async () => {
-    plane = await startNodes({ count: 1, standIn: true, pki: { 'ingress-ca.crt': 'first\n' } });
+    plane = await startNodes({
+      count: 1,
+      standIn: true,
+      pki: { 'ingress-ca.crt': 'first\n' },
+      flags: () => [`--oidc-ca-file=${CA}`],
+    });
     [node] = plane.nodes as [TestNode];
     access = {
       ssh: {

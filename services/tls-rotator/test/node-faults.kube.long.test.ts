@@ -244,7 +244,7 @@ describe('failures on nodes', {
     await untilRotated(plane, next);
   });
 
-  test('resumes after the kubelet was down', async () => {
+  soakTest('resumes after the kubelet was down', async () => {
     const [before, ca] = [await pids(one), await plane.caOn(one)];
     const kubelet = (await one.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
     await setRestart({ stopTimeoutSeconds: 1 });

@@ -36,6 +36,7 @@ function roll(node: ModelNode, plan: NodePlan, meanwhile = (_step: number) => fa
     const message = failure && checked(`${failure.step}: ${failure.output}`, node);
     node.apply(action);
     if (message !== undefined) return message;
+    if (action.do === 'finish' && facts.journal?.phase === 'forward') return 'done';
     if (action.do !== 'wait') starts = NO_STARTS;
   }
   return 'waiting';
