@@ -102,15 +102,32 @@ describe("an operator's daily work", () => {
     assert.match(await run('diff motd --collection shop'), /moved from env:dev to collection:shop/u);
   });
 
-  test('a dry run of "minion add" says where the real one would stop', async () => {
-    const words = 'minion add east db-1 --collection shop --dry-run'.split(' ');
-    assert.doesNotMatch((await cli.pipe(words, {})).stderr, /warning/u);
-    await run('token create reader --role viewer --save reader');
-    const { code, stderr } = await cli.pipe(words, {
-      env: { COLONNADE_TOKEN_FILE: `${cli.dir}/reader/token` },
+  test('a dry run of "minion add" tells even a viewer what would be refused, and how much it checked', async () => {
+    const ids = Array.from({ length: 101 }, (_, i) => `dry-${i}`);
+    const records = [
+      { kind: 'master', id: 'dry' },
+      { kind: 'collection', id: 'strict', name: 'strict' },
+      { kind: 'pillar', tgt_type: 'collection', collection_id: 'strict', name: 'size', value: 'text' },
+      ...ids.map((id) => ({ kind: 'minion', master: 'dry', id })),
+    ];
+    await using own = await stackForTests();
+    await using other = await bundledCli(environmentOf(own));
+    await privateFile(other.dir, 'dry.json', JSON.stringify(records));
+    await privateFile(other.dir, 'size.json', '{"type": "integer"}');
+    for (const line of [
+      'import dry.json --yes',
+      'schema set size --schema size.json',
+      'token create reader --role viewer --save reader',
+    ]) {
+      const { code, stderr } = await other.pipe(line.split(' '), {});
+      assert.equal(code, 0, stderr);
+    }
+    const { code, stderr } = await other.pipe('minion add dry * --collection strict --dry-run'.split(' '), {
+      env: { COLONNADE_TOKEN_FILE: `${other.dir}/reader/token` },
     });
     assert.equal(code, 0);
-    assert.match(stderr, /warning: the command would stop at db-1: .*minion:write/u);
+    assert.match(stderr, /warning: dry-\d+: saving this would be refused: .*must be integer/u);
+    assert.match(stderr, /checked 100 of 101 minions: a dry run checks up to 100\n/u);
   });
 
   test('many minions join and leave a collection, or none if one is unknown', async () => {

@@ -157,23 +157,8 @@ test('minion add --like copies memberships in their order, and says what it cann
     `PUT ${NEW} {"collections":["linux","shop","mine"]}`,
   ]);
   const tried = await run('--like web-1 --dry-run', known);
-  assert.deepEqual(
-    [tried.thrown, tried.changes],
-    [undefined, [`PUT ${NEW}?dry_run=true {"collections":["linux","shop","mine"]}`]],
-  );
+  assert.deepEqual([tried.thrown, tried.changes], [undefined, []]);
   assert.match(String((await run('--yes')).thrown), /--collection or --like/u);
-});
-
-test('a glob with a subnet gets a warning, and is still stored', async () => {
-  await using dir = await tempDir('subnet');
-  const file = path.join(dir.path, 'rule.yaml');
-  await writeFile(file, 'not: {field: ips, op: glob, pattern: 10.1.0.0/22}');
-  const { notes, changes } = await runWithStub(
-    ['collection', 'rule', 'set', 'debian', '--file', file],
-    ANSWERS,
-  );
-  assert.match(notes, /warning: the pattern for ips looks like a subnet/u);
-  assert.equal(changes.length, 1);
 });
 
 test("setting or previewing a rule prints the server's warnings", async () => {

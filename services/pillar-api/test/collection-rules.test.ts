@@ -93,6 +93,11 @@ describe('collections with a rule', () => {
       joining: some('db-1'),
       leaving: some('web-1'),
     });
+    assert.deepEqual(plain(await preview(DEBIAN)), {
+      matching: some('web-1'),
+      joining: some(),
+      leaving: some(),
+    });
     assert.deepEqual(plain(await preview(null)), {
       matching: some(),
       joining: some(),

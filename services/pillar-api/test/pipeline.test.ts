@@ -663,21 +663,6 @@ describe('the table of entry points matches what the API rejects', () => {
   }
 });
 
-test("a dry run of a minion's collections is checked like the write, and stores nothing", async () => {
-  for (const id of ['dry-free', 'dry-strict', 'dry-held']) await addCollection(id);
-  const { etag } = await addMinion('dry-1');
-  await addPillar('dry-strict', 'dry_port', { value: 'text' });
-  ok(await send('PUT', '/schemas/root%3Adry_port', { schema: { type: 'integer' } }, world.admin, NEW));
-  await protect('dry-held');
-  const join = (id: string) => send('PUT', `${urlOf('dry-1')}?dry_run=true`, { collections: [id] });
-  const { collections, warnings } = ok(await join('dry-free'));
-  assert.deepEqual([collections, warnings], [['dry-free'], undefined]);
-  assert.match(String(plain(await join('dry-strict')).detail), /must be integer/u);
-  assertProblem(await join('dry-missing'), 422, 'unprocessable');
-  assert.match(String(ok(await join('dry-held')).warnings), /the protection dry-held holds this change/u);
-  assert.equal(ok(await send('GET', urlOf('dry-1'))).etag, etag);
-});
-
 test('after a rename by hand, a plan advises a pull and not the opposite move', async () => {
   await addCollection('vendors');
   const scope = { kind: 'collection', id: 'vendors' };

@@ -25,6 +25,15 @@ describe("a preview's request to a merger", () => {
   const preview = (body: object) =>
     sendPlain(world.admin, 'POST', '/explain/preview', { master: 'm1', minion_id: 'web-1', ...body });
   const set = (name: string, more: object) => ({ op: 'set', ...root, name, ...more });
+  const warningsAbout = async (body: object) => {
+    // On a busy machine, a preview may give up on the checks.
+    const answer = await waitFor('the checks to finish', async () => {
+      const one = await preview(body);
+      return String(plain(one).warnings).includes('did not finish') ? undefined : one;
+    });
+    assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
+    return plain(answer).warnings;
+  };
 
   before(async () => {
     world = await startWorld();
@@ -120,15 +129,7 @@ describe("a preview's request to a merger", () => {
   });
 
   test('a preview says why its changes could not be saved', async () => {
-    const warningsOf = async (...changes: object[]) => {
-      // On a busy machine, a preview may give up on the checks.
-      const answer = await waitFor('the checks to finish', async () => {
-        const one = await preview({ changes });
-        return String(plain(one).warnings).includes('did not finish') ? undefined : one;
-      });
-      assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
-      return plain(answer).warnings;
-    };
+    const warningsOf = (...changes: object[]) => warningsAbout({ changes });
     await sendPlain(
       world.admin,
       'PUT',
@@ -192,6 +193,29 @@ describe("a preview's request to a merger", () => {
     assertProblem(await move('web', 'none'), 422, 'unprocessable', 'moved.parent_id');
     assertProblem(await move('none', 'db'), 422, 'unprocessable', 'moved.collection_id');
     assertProblem(await move('shop', 'db', { at: 1 }), 422, 'unprocessable', 'moved');
+  });
+
+  test('memberships and moves are checked like their writes, and nothing is stored', async () => {
+    const create = async (method: 'PUT' | 'POST', url: string, body: object) => {
+      const answer = await sendPlain(world.admin, method, url, body, { 'if-none-match': '*' });
+      assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+    };
+    for (const id of ['free', 'strict', 'held']) await create('POST', '/collections', { id, name: id });
+    await create('POST', '/collections', { id: 'listed', name: 'listed.sls (not proved)' });
+    await create('PUT', '/masters/m1/minions/dry-1', { collections: ['free', 'listed'] });
+    const port = { tgt_type: 'collection', tgt_id: 'strict', name: 'port', value: 'text' };
+    await sendPlain(world.admin, 'POST', '/pillars', port);
+    await create('PUT', '/schemas/root%3Aport', { schema: { type: 'integer' } });
+    await create('PUT', '/protections/prod', { collection: 'held', approvers: ['ann'] });
+    const told = (body: object) => warningsAbout({ minion_id: 'dry-1', ...body }).then(String);
+    assert.equal(await told({ collections: ['free'] }), 'undefined');
+    const misfit = /^saving this would be refused: .*must be integer/u;
+    assert.match(await told({ collections: ['strict'] }), misfit);
+    assert.match(await told({ moved: { collection_id: 'free', parent_id: 'strict' } }), misfit);
+    assert.match(await told({ collections: ['held'], with_rules: true }), /^the protection prod holds/u);
+    assert.match(await told({ minion_id: 'new-1', with_rules: true }), /^new-1 is in none of the/u);
+    const { collections } = plain(await sendPlain(world.admin, 'GET', '/masters/m1/minions/dry-1'));
+    assert.deepEqual(collections, ['free', 'listed']);
   });
 
   test('scoped roles cannot preview a whole pillar', async () => {

@@ -149,6 +149,14 @@ describe('a doubtful rule', () => {
     assert.equal(await preview({ all: sound }), '');
   });
 
+  test('has a subnet for a pattern, which its reviewer is told too', async () => {
+    const rule = { field: 'minion_id', op: 'glob', pattern: '10.1.0.0/22' };
+    const warnings = await proposalWarnings('PUT /collections/ruled/rule', rule, ANY);
+    assert.match(String(warnings), /^in the rule of ruled, the pattern for minion_id looks like a subnet/u);
+    assert.deepEqual(warnings, [await preview(rule)]);
+    assert.equal((await importWarnings({ kind: 'collection', id: 'ruled', name: 'ruled', rule })).length, 1);
+  });
+
   test('gets the same warning at every entry point, but only while its condition is new', async () => {
     const rule = { not: { field: 'properties.grains.num_cpus', op: 'eq', value: 2 } };
     const warning = await preview(rule);

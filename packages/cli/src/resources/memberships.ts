@@ -28,6 +28,7 @@ const ADD_OPTIONS = {
 } as const;
 const MANY =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
+const MOST_CHECKED = 100;
 
 type Given = {
   args: Arguments<typeof ARGS>;
@@ -139,7 +140,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
       );
     await writeAll(session, changes, model !== undefined);
   }
-  if (dryRun) await checkAll(session, changes);
+  if (dryRun) await checkSome(session, changes);
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
 }
@@ -201,39 +202,50 @@ async function writeAll(session: Session, changes: readonly Change[], isCopy: bo
   }
 }
 
-/** Stops at the first refusal, as the writes would. It is only a warning, because someone else may make the change. */
-async function checkAll(session: Session, changes: readonly Change[]): Promise<void> {
-  using progress = createProgress();
-  for (const [done, one] of changes.entries()) {
-    progress.say(`${done} of ${quantity(changes.length, 'minion')} checked`);
-    try {
-      const { warnings = [] } = await write(session, one, { dry_run: 'true' });
-      for (const warning of warnings) session.out.note(`warning: ${one.id}: ${warning}`);
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
-      const isOlder = thrown.code === 'unprocessable' && thrown.message.includes('dry_run');
-      const refusal = `the command would stop at ${one.id}: ${thrown.message}`;
-      return session.out.note(`warning: ${isOlder ? 'this server cannot check a dry run' : refusal}`);
+/**
+ * Asks for a preview, which a viewer may do too. Problems are only warnings, because someone else may make the change.
+ */
+async function checkSome(session: Session, changes: readonly Change[]): Promise<void> {
+  // Minions with the same collections usually get the same answer, so start with one of each kind.
+  const kinds = Map.groupBy(changes, ({ master, before }) => `${master} ${before}`);
+  const some = [...new Set([...[...kinds.values()].flatMap((kind) => kind.slice(0, 1)), ...changes])];
+  const warned = new Map<string, string[]>();
+  let checked = 0;
+  let why = `a dry run checks up to ${MOST_CHECKED}`;
+  try {
+    for (const { master, id, after: collections } of some.slice(0, MOST_CHECKED)) {
+      const body = { master, minion_id: id, collections, with_rules: true, values: 'omit' } as const;
+      const found = await withinRate(session, () => session.api().call('POST /explain/preview', { body }));
+      for (const warning of found.warnings ?? []) warned.set(warning, [...(warned.get(warning) ?? []), id]);
+      checked += 1;
     }
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError) || session.signal.aborted) throw thrown;
+    why = thrown.message;
   }
+  for (const [warning, [id, ...others]] of warned)
+    session.out.note(`warning: ${id}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`);
+  if (checked < changes.length)
+    session.out.note(`checked ${checked} of ${quantity(changes.length, 'minion')}: ${why}`);
+}
+
+function write(session: Session, one: Change): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
+  return withinRate(session, () =>
+    session.api().call('PUT /masters/:master/minions/:id', {
+      params: { master: one.master, id: one.id },
+      body: { collections: one.after },
+      headers: conditionOn(one.etag),
+    }),
+  );
 }
 
 /** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
-async function write(
-  session: Session,
-  one: Change,
-  query?: { dry_run: 'true' },
-): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
+async function withinRate<T>(session: Session, send: () => Promise<T>): Promise<T> {
   try {
-    return await session.api().call('PUT /masters/:master/minions/:id', {
-      params: { master: one.master, id: one.id },
-      query: query ?? {},
-      body: { collections: one.after },
-      headers: conditionOn(one.etag),
-    });
+    return await send();
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
     await sleep(1000, undefined, { signal: session.signal });
-    return await write(session, one, query);
+    return await withinRate(session, send);
   }
 }

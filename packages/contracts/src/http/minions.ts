@@ -103,7 +103,6 @@ export const MINION_OPERATIONS = [
     scope: 'target',
     reviewable: true,
     params: zMinionPath,
-    query: z.strictObject({ dry_run: z.enum(['true', 'false'], 'must be true or false').optional() }),
     body: zMinionPut,
     answer: zMinionView.extend({ warnings: zWarnings }),
     status: 201,

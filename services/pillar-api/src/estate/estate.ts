@@ -23,11 +23,6 @@ export type Estate = {
   submit(change: Change | (() => Promise<Change>)): Promise<Written & { warnings: string[] }>;
   /** Runs the pipeline up to the gate, and returns problems instead of throwing them. */
   preview(change: Change): Promise<Outcome>;
-  /**
-   * Runs a small change through the whole pipeline except the hooks, and rolls it back.
-   * @throws the errors of `submit`, except that protections are listed in `held`
-   */
-  rehearse(change: Change): Promise<Outcome>;
   /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
   openStage(): Stage;
   /**

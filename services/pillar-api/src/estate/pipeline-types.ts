@@ -89,6 +89,10 @@ export type Change = Write & {
   proposal?: { passes?: readonly Pass[]; ending?: Write } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
+  /** Makes a preview test the rules against every minion, even if none of them changes. */
+  showsMatches?: boolean;
+  /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
+  onRecords?(outcome: Outcome): void;
   /** The change's outcome, if the entry point has just previewed it. */
   previewed?: Outcome | undefined;
   signal?: AbortSignal;
@@ -168,6 +172,8 @@ export type Outcome = Required<Write> & {
   /** The resulting rule-based memberships of minions that the change does not write directly. */
   ruled: Required<Write> & { records: readonly RecordChange[] };
   changesRules: boolean;
+  /** For `showsMatches`: each minion, the collections whose rule matches it, and those that it would be in by rule. */
+  matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
   coverageOf?: ((row: Effects['changes'][number]) => Coverage) | undefined;

@@ -1,6 +1,8 @@
 import { ColonnadeError, type FormerPlace, missing } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { refuse } from '../estate/refuse.ts';
+
+type Move = { collection_id: string; parent_id: string | null };
 
 /**
  * Computes a minion's memberships and tree as they would be if a collection had a different parent.
@@ -9,7 +11,7 @@ import { refuse } from '../estate/refuse.ts';
 export async function placeAfterMove(
   store: Pick<EstateStore, 'getMinion' | 'getBranch' | 'getCollection'>,
   { master, minion_id: minionId }: { master: string; minion_id: string },
-  { collection_id: movedId, parent_id: parentId }: { collection_id: string; parent_id: string | null },
+  { collection_id: movedId, parent_id: parentId }: Move,
 ): Promise<FormerPlace> {
   const minion = await store.getMinion(master, minionId);
   if (minion === undefined)
@@ -32,4 +34,14 @@ export async function placeAfterMove(
     ...(minion.byRule && { by_rule: [...minion.byRule] }),
     tree,
   };
+}
+
+export async function mutationsOfMove(
+  store: Pick<EstateStore, 'getCollection'>,
+  move: Move,
+): Promise<Mutation[]> {
+  const stored = await store.getCollection(move.collection_id);
+  if (stored === undefined) return [];
+  const { tick: expect, ...before } = stored;
+  return [{ kind: 'collection.put', expect, record: { ...before, parentId: move.parent_id ?? undefined } }];
 }

@@ -113,13 +113,25 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
 
 function subjectOf(
   store: Estate['store'],
-  { door, actor, bulk, proposal, showsEffects = false, principal: lent }: Change,
+  { door, actor, bulk, proposal, showsEffects = false, principal: lent, signal }: Change,
   { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
 ): Subject {
   const { hasNoCaller, findsStored } = rulesOf({ door, bulk, proposal });
   const principal = hasNoCaller ? undefined : (lent ?? actor.request?.principal);
   const findPillar = findAfter(store, findsStored ? [] : ofKind(records, 'pillar'));
-  return { door, actor, bulk, proposal, showsEffects, records, mutations, effects, principal, findPillar };
+  return {
+    door,
+    actor,
+    bulk,
+    proposal,
+    showsEffects,
+    records,
+    mutations,
+    effects,
+    principal,
+    findPillar,
+    signal,
+  };
 }
 
 /** Runs the checks that an emergency waives, and describes what they find. They may delay it, but never stop it. */

@@ -12,14 +12,14 @@ import { minionKeyOf, mutateFleet, mutateMinions } from '../effects/mutated.ts';
 import { readMinions } from '../effects/read-change.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
 import type { Change, MinionChange, Outcome } from '../estate/pipeline-types.ts';
-import { changeOf, rulingOf, writeRuled } from '../minions/membership/settle.ts';
+import { isChange, matchRules, rulingOf, writeRuled } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 type Facts = Pick<InventoryRecord, 'facts'>;
 
-type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & {
+type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules' | 'matches'> & {
   minions?: Map<string, MinionChange>;
 };
 
@@ -35,7 +35,7 @@ function mayChangeMemberships({ kind }: Mutation): boolean {
 export async function completeMemberships(
   store: Store,
   mutations: readonly Mutation[],
-  { bulk, proposal }: Pick<Change, 'bulk' | 'proposal'>,
+  { bulk, proposal, showsMatches = false }: Pick<Change, 'bulk' | 'proposal' | 'showsMatches'>,
 ): Promise<Completed> {
   const unchanged = { mutations, ruled: writeRuled([]), changesRules: false };
   if (!mutations.some(mayChangeMemberships)) return unchanged;
@@ -50,11 +50,15 @@ export async function completeMemberships(
   const ruling = rulingOf([...after.values()].sort((a, b) => compareCodePoints(a.id, b.id)));
   if (bulk && !changesRules && ruling.rules.length === 0) return unchanged;
 
-  const { stored, inventories } = await readCandidates(store, mutations, changesRules);
+  const { stored, inventories } = await readCandidates(store, mutations, changesRules || showsMatches);
   const written = afterWrite(mutations, stored);
-  const changes = [...new Map([...stored, ...written])].flatMap(
-    ([key, minion]) => (minion && changeOf(minion, inventories.get(key), ruling)) ?? [],
-  );
+  const matches: NonNullable<Outcome['matches']>[number][] = [];
+  const changes = [...new Map([...stored, ...written])].flatMap(([key, minion]) => {
+    if (minion === undefined) return [];
+    const matched = matchRules(minion, inventories.get(key), ruling);
+    if (showsMatches) matches.push({ minion, held: matched.held, collections: matched.collections });
+    return isChange(matched) ? matched : [];
+  });
   if (bulk) return { ...unchanged, changesRules, ruled: writeRuled(changes) };
 
   const byRule = new Map(changes.map(({ minion, collections }) => [keyOf(minion), collections]));
@@ -74,7 +78,7 @@ export async function completeMemberships(
   const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
   // A proposal's stored events list the memberships as they were when it was created.
   if (proposal !== undefined) ruled.events = writeRuled(changes).events;
-  return { mutations: mutations.map(complete), ruled, changesRules, minions: new Map(minions) };
+  return { mutations: mutations.map(complete), ruled, changesRules, matches, minions: new Map(minions) };
 }
 
 /** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */

@@ -50,6 +50,7 @@ export function createEstate(given: Parts): Estate {
 
   async function preview(change: Change): Promise<Outcome> {
     const checked = await checkRecords(parts, change);
+    change.onRecords?.(checked);
     // Only the store can tell whether the records that a proposal touches have changed since it was made.
     const tried = change.proposal && (await findHeld(change, checked));
     const outcome = await checkMinions(parts, change, checked);
@@ -57,12 +58,6 @@ export function createEstate(given: Parts): Estate {
     if (!change.showsEffects) return outcome;
     const { held, faults } = await predictHolds(store, withRuled(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
-  }
-
-  async function rehearse(change: Change): Promise<Outcome> {
-    const outcome = await evaluate(parts, change, false);
-    requirePassed(outcome);
-    return { ...outcome, held: await findHeld(change, outcome) };
   }
 
   async function findHeld(change: Change, outcome: Outcome): Promise<Outcome['held']> {
@@ -74,7 +69,6 @@ export function createEstate(given: Parts): Estate {
     store,
     submit,
     preview,
-    rehearse,
     openStage() {
       const stage = openStage(store);
       return {

@@ -13,7 +13,6 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission, selectOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { collectionEvent } from '../estate/estate-events.ts';
-import { foretell } from '../estate/foretell.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
@@ -128,12 +127,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     }),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
-      const { rule } = input.body;
-      const mutations = [
-        { kind: 'collection.rule', id, expect: undefined, rule: ruleText(rule) ?? undefined },
-      ] as const;
-      const warned = await foretell(estate, input.principal.sub, { door: 'rule', mutations });
-      return { body: { ...(await previewRule(estate.store, id, rule)), ...warned } };
+      return { body: await previewRule(estate, input.principal.sub, id, input.body.rule) };
     }),
     implement('DELETE /collections/:id/rule', setRule(undefined)),
   ];

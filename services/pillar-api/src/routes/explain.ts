@@ -1,5 +1,7 @@
 import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
+import type { Mutation } from '@colonnade/estate-store';
 import { foretell } from '../estate/foretell.ts';
+import type { Door } from '../estate/pipeline-types.ts';
 import { refuse } from '../estate/refuse.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
@@ -9,7 +11,7 @@ import {
   type SupposedChange,
   supposeChanges,
 } from '../explain/supposed-changes.ts';
-import { placeAfterMove } from '../explain/supposed-move.ts';
+import { mutationsOfMove, placeAfterMove } from '../explain/supposed-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
@@ -54,9 +56,11 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
         supposed = await supposeChanges(estate.store, find, changes, principal.sub);
         return supposed;
       };
-      const ruled = withRules
-        ? await previewMemberships(estate.store, rest.master, rest.minion_id, collections)
-        : undefined;
+      const placed =
+        withRules || (collections && at === undefined)
+          ? await previewMemberships(estate, principal.sub, rest, collections)
+          : undefined;
+      const ruled = withRules ? placed?.minion : undefined;
       const asked = {
         ...askOf(rest),
         ...(collections && { collections }),
@@ -66,13 +70,20 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       const found = await (at === undefined
         ? explainNow(depsOf(call), asked, suppose)
         : explainPast(depsOf(call), asked, suppose, at));
-      // Nothing can be saved in the past.
-      const mutations = at === undefined ? await mutationsOf(estate.store, supposed) : [];
-      const told =
-        mutations.length > 0 && (await foretell(estate, principal.sub, { door: 'pillar', mutations }));
+      const warn = async (door: Door, mutations: Mutation[]) =>
+        mutations.length === 0 ? [] : await foretell(estate, principal.sub, { door, mutations });
+      // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.
+      const warnings =
+        at === undefined
+          ? [
+              ...(placed?.warnings ?? []),
+              ...(await warn('membership', moved ? await mutationsOfMove(estate.store, moved) : [])),
+              ...(await warn('pillar', await mutationsOf(estate.store, supposed))),
+            ]
+          : [];
       return answer(rest, {
         ...found,
-        ...told,
+        ...(warnings.length > 0 && { warnings }),
         ...(ruled?.byRule && { rule_collections: [...ruled.byRule] }),
       });
     }),

@@ -10,7 +10,6 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionPath } from '../estate/estate-events.ts';
-import { type Change, ofKind } from '../estate/pipeline-types.ts';
 import { summarise, withReasons } from '../estate/reasons.ts';
 import { viewMemberships } from '../history/memberships.ts';
 import { checkPut } from '../http/etag.ts';
@@ -48,7 +47,7 @@ export function minionRoutes(parts: Parts): readonly Route[] {
   return [
     implement(
       'PUT /masters/:master/minions/:id',
-      async ({ principal, actor, permission, params, query, body, conditions }) => {
+      async ({ principal, actor, permission, params, body, conditions }) => {
         const { master, id } = params;
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
@@ -68,9 +67,7 @@ export function minionRoutes(parts: Parts): readonly Route[] {
         const registeredBy = !before || confirms ? principal.sub : before.registeredBy;
         const record = wholeRecord('minion.put', { ...placed, registeredBy });
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
-        const change = { door: 'membership', actor, mutations } as const;
-        if (query.dry_run === 'true') return { status: 200, body: await viewRehearsed(estate, change) };
-        const { clock, warnings } = await estate.submit(change);
+        const { clock, warnings } = await estate.submit({ door: 'membership', actor, mutations });
         warnings.push(...((!confirms && warned.warnings) || []));
         const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;
         summarise(`collections: ${were}${body.collections.join(', ') || 'none'}`);
@@ -116,18 +113,6 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       })),
     ),
   ];
-}
-
-/** Shows a minion as a change would leave it, but with its present ETag. */
-async function viewRehearsed(estate: Estate, change: Change) {
-  const { records, held, ...outcome } = await estate.rehearse(change);
-  const { before, after } = ofKind(records, 'minion')[0] ?? {};
-  const warnings = [
-    ...held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
-    ...outcome.warnings.map(({ detail }) => detail),
-  ];
-  const minion = { ...(after as MinionRecord), tick: before?.tick ?? 0 };
-  return { ...viewMinion(minion, await estate.incarnation()), ...(warnings.length > 0 && { warnings }) };
 }
 
 /** Shared lookup, permission checks and response format for the routes that act on one minion. */

@@ -17,6 +17,8 @@ type Parts = { store: EstateStore; references: ReferenceCache; logFailure(error:
 const MOST_CHANGES = 10;
 /** The write waits for the comparison of all minions, so give up on counting them after this many milliseconds. */
 const LONGEST_MS = 3000;
+/** The count stops this much earlier, to leave time for the sample. */
+const SAMPLE_MS = 500;
 /** Without a count, the warnings come from this many of the pillar's minions. */
 const SAMPLED = 50;
 
@@ -40,10 +42,13 @@ export async function describeWrite(
   const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted = readsAll && !actor.omitsAffected && !isRotation(contentOf(before), contentOf(after));
-  const counted = isCounted ? await countMinions(parts, mutations) : undefined;
+  const end = AbortSignal.timeout(LONGEST_MS);
+  const counted = isCounted
+    ? await countMinions(parts, mutations, AbortSignal.timeout(LONGEST_MS - SAMPLE_MS))
+    : undefined;
   const isSampled = readsAll && counted === undefined && after !== undefined && isMapping(after.value);
   const compared = isSampled
-    ? await countMinions(parts, mutations, () => sampleMinions(parts.store, after))
+    ? await countMinions(parts, mutations, end, () => sampleMinions(parts.store, after))
     : counted;
   return {
     verb,
@@ -103,9 +108,9 @@ function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
 async function countMinions(
   { store, references, logFailure }: Parts,
   mutations: Outcome['mutations'],
+  signal: AbortSignal,
   sample?: () => Promise<string[]>,
 ): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
-  const signal = AbortSignal.timeout(LONGEST_MS);
   const warnings: string[] = [];
   let coverageOf: CoverageOf | undefined;
   try {

@@ -1,5 +1,4 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
-import { warnAboutRule } from '@colonnade/contracts/rules';
 import { showName, type Value } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
@@ -37,7 +36,6 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const isCurrent = rested === read && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
   const trial = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
-  const warnings = [...(rule ? warnAboutRule(rule) : []), ...(matches?.warnings ?? [])];
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
@@ -69,7 +67,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
           {usesInventory(draft) &&
             'Anyone who can send inventories controls which minions join and get the secrets.'}
         </small>
-        {warnings.map((warning) => (
+        {matches?.warnings?.map((warning) => (
           <p key={warning}>Warning: {warning}.</p>
         ))}
         <div class="outlook" role="status" aria-busy={!isCurrent}>

@@ -1,4 +1,5 @@
 // Finds conditions that are valid, but that no inventory can satisfy in the way that their author meant.
+import { setImmediate } from 'node:timers/promises';
 import type { InventoryFacts, RuleCondition, RuleValue } from '@colonnade/contracts';
 import { factOf } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
@@ -15,7 +16,8 @@ type RuleOf = { id: string; conditions: readonly RuleCondition[] };
 export async function doubtRules(
   store: Pick<Estate['store'], 'listInventories'>,
   rules: readonly RuleOf[],
-  sent: readonly Value[] = [],
+  sent: readonly Value[],
+  signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const byField = Map.groupBy(
     rules.flatMap(({ conditions }) => conditions),
@@ -26,7 +28,12 @@ export async function doubtRules(
   let hasInventories = false;
   async function* readFacts() {
     yield* sent;
-    for await (const { facts } of everyRow((page) => store.listInventories({}, page))) yield facts;
+    // Yield before each page, or the signal's timer could not fire while SQLite is being read.
+    const rows = everyRow(async (page) => {
+      await setImmediate(undefined, { signal });
+      return await store.listInventories({}, page);
+    });
+    for await (const { facts } of rows) yield facts;
   }
   for await (const facts of open.size === 0 ? [] : readFacts()) {
     hasInventories = true;

@@ -1,14 +1,13 @@
-// Read-only previews of how a rule or registration would change memberships.
-
-import { type CollectionRule, decodeTree, type RulePreview, zInventoryFacts } from '@colonnade/contracts';
-import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
-import { ruleHolds } from '@colonnade/merge';
+// Previews changes to memberships, by reading the pipeline's outcome.
+import type { CollectionRule, RulePreview } from '@colonnade/contracts';
+import { type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { visitAll } from '../counts.ts';
+import { foretellOutcome } from '../../estate/foretell.ts';
+import { ofKind } from '../../estate/pipeline-types.ts';
 import { keyOf } from '../reach.ts';
-import { findRuled } from './settle.ts';
-
-type Store = Estate['store'];
+import { REGISTRAR } from '../register-minion.ts';
+import { warnIfUnplaced } from '../unplaced.ts';
+import { ruleText } from './rule.ts';
 
 const MINIONS_NAMED = 100;
 
@@ -17,58 +16,49 @@ const MINIONS_NAMED = 100;
  * rule.
  */
 export async function previewRule(
-  store: Store,
-  collection: string,
+  estate: Estate,
+  by: string,
+  id: string,
   rule: CollectionRule | null,
 ): Promise<RulePreview> {
-  const matches = rule === null ? () => false : await createMatcher(store, rule);
-  const preview: RulePreview = {
-    matching: { count: 0, minions: [] },
-    joining: { count: 0, minions: [] },
-    leaving: { count: 0, minions: [] },
+  const { outcome, warnings } = await foretellOutcome(estate, by, {
+    door: 'rule',
+    mutations: [{ kind: 'collection.rule', id, expect: undefined, rule: ruleText(rule) ?? undefined }],
+    showsMatches: true,
+  });
+  const { matches = [] } = outcome;
+  const some = (isWanted: (match: (typeof matches)[number]) => boolean | undefined) => {
+    const found = matches.filter(isWanted);
+    return { count: found.length, minions: found.slice(0, MINIONS_NAMED).map(({ minion }) => keyOf(minion)) };
   };
-  const add = (group: Exclude<keyof RulePreview, 'warnings'>, minion: MinionRecord) => {
-    preview[group].count += 1;
-    if (preview[group].count <= MINIONS_NAMED) preview[group].minions.push(keyOf(minion));
+  return {
+    matching: some(({ held }) => held.includes(id)),
+    joining: some(({ minion, collections }) => collections.includes(id) && !minion.collections.includes(id)),
+    leaving: some(({ minion, collections }) => minion.byRule?.includes(id) && !collections.includes(id)),
+    ...(warnings.length > 0 && { warnings }),
   };
-  await visitAll(
-    (page) => store.listMinions({}, page),
-    (minion) => {
-      const isMatch = matches(minion);
-      if (isMatch) add('matching', minion);
-      if (isMatch && !minion.collections.includes(collection)) add('joining', minion);
-      if (!isMatch && minion.byRule?.includes(collection)) add('leaving', minion);
-    },
-  );
-  return preview;
-}
-
-/** Evaluates each inventory as it is read, so that only the results stay in memory. */
-async function createMatcher(store: Store, rule: CollectionRule): Promise<(minion: MinionRecord) => boolean> {
-  const verdicts = new Map<string, boolean>();
-  await visitAll(
-    (page) => store.listInventories({ accepted: true }, page),
-    ({ master, id, facts }) => {
-      const candidate = { master, id, facts: decodeTree(zInventoryFacts, facts) };
-      verdicts.set(keyOf(candidate), ruleHolds(rule, candidate));
-    },
-  );
-  return ({ master, id }) =>
-    verdicts.get(keyOf({ master, id })) ?? ruleHolds(rule, { master, id, facts: undefined });
 }
 
 /**
- * Returns all the memberships that a minion would have, whether or not it is registered.
+ * Returns a minion as a `PUT` would leave it, whether or not it is registered, and the warnings about that write.
  * @param wanted its explicit memberships, or undefined to keep the current ones
  */
 export async function previewMemberships(
-  store: Store,
-  master: string,
-  id: string,
+  estate: Estate,
+  by: string,
+  { master, minion_id: id }: { master: string; minion_id: string },
   wanted: readonly string[] | undefined,
-): Promise<Pick<MinionRecord, 'collections' | 'byRule'>> {
-  const named = wanted ?? namedCollections((await store.getMinion(master, id)) ?? { collections: [] });
-  const inventory = await store.getInventory(master, id);
-  const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
-  return joinMemberships(named, await findRuled(store, { master, id, facts }, named));
+): Promise<{ minion: MinionRecord; warnings: string[] }> {
+  const before = await estate.store.getMinion(master, id);
+  const named = before === undefined ? [] : namedCollections(before);
+  const record = { master, id, collections: wanted ?? named, registeredBy: before?.registeredBy ?? by };
+  const { outcome, warnings } = await foretellOutcome(estate, by, {
+    door: 'membership',
+    mutations: [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }],
+    showsEffects: true,
+  });
+  // Saving a new minion unchanged confirms that it needs no other collections.
+  if (!before || (before.registeredBy === REGISTRAR && record.collections.join() !== named.join()))
+    warnings.push(...((await warnIfUnplaced(estate.store, record)).warnings ?? []));
+  return { minion: ofKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
 }

@@ -31,13 +31,12 @@ type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collect
 /** The maximum number of attempts when concurrent changes keep interfering. */
 const TRIES = 20;
 
-/** Returns the rule-based memberships that a minion would have besides its explicit ones, sorted by ID. */
+/** Returns the rule-based memberships of a minion that has no explicit ones, sorted by ID. */
 export async function findRuled(
   store: Pick<Store, 'listCollections'>,
   candidate: Candidate,
-  named: readonly string[] = [],
 ): Promise<readonly string[]> {
-  return fitRuled(named, heldBy(candidate, await readRules(store)));
+  return fitRuled([], heldBy(candidate, await readRules(store)));
 }
 
 /**
@@ -129,17 +128,25 @@ function heldBy(candidate: Candidate, { rules }: Ruling): readonly string[] {
   return rules.filter(({ rule }) => ruleHolds(rule, candidate)).map(({ id }) => id);
 }
 
-/** Returns the rule-based memberships that a minion should have, or undefined if it already has them. */
-export function changeOf(
+/** Returns the rule-based memberships that a minion should have. `held` also has the matches that it can't use. */
+export function matchRules(
   minion: MinionRecord,
   inventory: Pick<InventoryRecord, 'facts'> | undefined,
   ruling: Ruling,
-): Change | undefined {
-  const { master, id, byRule = [] } = minion;
+): Change & { held: readonly string[] } {
   const facts = inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
-  const collections = fitRuled(namedCollections(minion), heldBy({ master, id, facts }, ruling));
-  if (collections.join() === byRule.join()) return undefined;
-  return { minion, facts, collections };
+  const held = heldBy({ master: minion.master, id: minion.id, facts }, ruling);
+  return { minion, facts, held, collections: fitRuled(namedCollections(minion), held) };
+}
+
+export function isChange({ minion, collections }: Change): boolean {
+  return collections.join() !== (minion.byRule ?? []).join();
+}
+
+/** Returns undefined if the minion already has the rule-based memberships that it should have. */
+function changeOf(...asked: Parameters<typeof matchRules>): Change | undefined {
+  const matched = matchRules(...asked);
+  return isChange(matched) ? matched : undefined;
 }
 
 /**

@@ -31,8 +31,9 @@ export type CheckParts = {
   listSignInRoles(): readonly (Scope & { holder: string })[];
 };
 
-export type Subject = Pick<Change, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> &
-  Pick<Outcome, 'records' | 'mutations' | 'effects'> & {
+export type Subject = Pick<Change, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
+  signal?: AbortSignal | undefined;
+} & Pick<Outcome, 'records' | 'mutations' | 'effects'> & {
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */
     principal: Principal | undefined;
     /** Finds pillars as they will be after the change. An import or an apply finds the stored ones. */

@@ -79,10 +79,9 @@ test('a new check refuses and warns at every door, also in a stored proposal', a
 });
 
 test('a new check applies to previews', async () => {
-  await assert.rejects(estate.rehearse(create('pillar', 'forbidden')), REFUSAL);
-  assert.deepEqual(await foretell(estate, 'ann', create('pillar', 'forbidden')), {
-    warnings: ['saving this would be refused: forbidden is a bad name'],
-  });
+  assert.deepEqual(await foretell(estate, 'ann', create('pillar', 'forbidden')), [
+    'saving this would be refused: forbidden is a bad name',
+  ]);
 });
 
 test('a new check sees the pillars and the other records of an import', async () => {

@@ -1,4 +1,4 @@
-import { type CollectionRule, conditionsOf, type RuleCondition } from '@colonnade/contracts';
+import { type CollectionRule, conditionsOf, type RuleCondition, warnAboutRule } from '@colonnade/contracts';
 import { canonicalText, parseValue, type Value } from '@colonnade/value';
 import { ofKind } from '../../estate/pipeline-types.ts';
 import { doubtRules } from '../../minions/membership/doubts.ts';
@@ -7,9 +7,10 @@ import type { Check } from './check.ts';
 /** Changing a rule reads every inventory anyway, so this check may too. */
 export const ruleFields: Check = {
   name: 'ruleFields',
-  finds: 'a rule that tests a field that no inventory has, or compares text with a number',
+  finds:
+    'a rule that tests a field that no inventory has, compares text with a number, or has a subnet for a pattern',
   reads: 'minions',
-  async run({ store }, { records, mutations }) {
+  async run({ store }, { records, mutations, bulk, proposal, signal }) {
     const changed = ofKind(records, 'collection').filter(({ before, after }) => before?.rule !== after?.rule);
     if (changed.length === 0) return [];
     // Conditions that stay are not news, even if their collection is renamed.
@@ -19,7 +20,11 @@ export const ruleFields: Check = {
       conditions: conditionsIn(after?.rule).filter((one) => !known.has(textOf(one))),
     }));
     const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? [one.record.facts] : []));
-    return (await doubtRules(store, rules, sent)).map((detail) => ({ detail }));
+    // Files and imports get this warning as they are read, along with its line.
+    const ofSubnets = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
+      warnAboutRule({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
+    );
+    return [...ofSubnets, ...(await doubtRules(store, rules, sent, signal))].map((detail) => ({ detail }));
   },
 };
 

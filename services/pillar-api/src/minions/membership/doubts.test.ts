@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { doubtRules } from './doubts.ts';
+
+test('the search for a field stops reading inventories when its time is up', async () => {
+  const limit = new AbortController();
+  let pages = 0;
+  const listInventories = async () => {
+    pages += 1;
+    limit.abort();
+    return { rows: [], next: pages < 3 ? 'more' : undefined };
+  };
+  const rules = [{ id: 'web', conditions: [{ field: 'hostname', op: 'exists' }] }] as const;
+  await assert.rejects(doubtRules({ listInventories }, rules, [], limit.signal), { name: 'AbortError' });
+  assert.equal(pages, 1);
+});
