@@ -236,10 +236,12 @@ function withFirst(first: Effects, all: Effects): Effects {
   const changes = mergeRows(first.changes, all.changes, identifyRow);
   const broken = mergeRows(first.broken, all.broken, identifyBroken);
   const room = first.more ? first.changes.length : LIMITS.diffChanges;
+  // The count of omitted names in `all` is left behind, because other rows are cut here.
   return {
-    ...all,
+    affected: all.affected,
     changes: changes.slice(0, room),
     broken: broken.slice(0, LIMITS.diffChanges),
+    ...(all.misfits && { misfits: all.misfits }),
     more: all.more || first.more,
   };
 }

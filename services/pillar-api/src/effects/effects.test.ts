@@ -367,6 +367,8 @@ test('a pillar whose grain is missing is shown with a placeholder, and leaves th
   const digestOfOnly = (path: string) =>
     digestOf([], { ...effects, changes: effects.changes.filter((row) => row.path === path) }, []);
   assert.equal(digestOf([], effects, []), digestOfOnly('motd'));
+  const copy = { ...effects, changes: effects.changes.map((row) => ({ ...row })) };
+  assert.equal(digestOf([], copy, []), digestOfOnly('motd'));
   assert.notEqual(digestOf([], effects, []), digestOfOnly('none'));
 });
 

@@ -8,18 +8,18 @@ type Who = { minion: string } | 'new' | 'nobody';
 type Row = Effects['changes'][number];
 type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
 
-// Released clients reject new fields in `Effects`, so these two facts are kept beside it.
-const withheld = new WeakSet<Row>();
-const omittedNames = new WeakMap<Effects, number>();
+// Released clients reject new fields in `Effects`. Symbols survive a copy, but are never sent.
+const WITHHELD = Symbol('withheld');
+const OMITTED_NAMES = Symbol('omitted names');
 
 /** Whether all minions of a row have a broken reference in its pillar, so that none would get the value yet. */
 export function isWithheld(row: Row): boolean {
-  return withheld.has(row);
+  return WITHHELD in row;
 }
 
 /** Counts the pillar names that have more rows than `effects` lists. */
-export function countOmittedNames(effects: Effects): number {
-  return omittedNames.get(effects) ?? 0;
+export function countOmittedNames(effects: Effects & { [OMITTED_NAMES]?: number }): number {
+  return effects[OMITTED_NAMES] ?? 0;
 }
 
 export type Tally = ReturnType<typeof createTally>;
@@ -93,10 +93,9 @@ export function createTally(onOmitted?: (path: string) => void) {
       const sorted = <T extends Counted>(rows: Map<string, T>) =>
         [...rows.values()].sort((a, b) => b.count - a.count);
       const unfit = misfits.size === 0 ? {} : { misfits: sorted(misfits) };
-      const effects = { affected, changes: sorted(changes), broken: sorted(broken), ...unfit, more };
-      for (const row of effects.changes) if (!delivered.has(row)) withheld.add(row);
-      omittedNames.set(effects, cutNames.size);
-      return effects;
+      const cut = cutNames.size === 0 ? {} : { [OMITTED_NAMES]: cutNames.size };
+      const rows = sorted(changes).map((row) => (delivered.has(row) ? row : { ...row, [WITHHELD]: true }));
+      return { affected, changes: rows, broken: sorted(broken), ...unfit, more, ...cut };
     },
   };
 }

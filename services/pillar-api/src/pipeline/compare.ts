@@ -82,7 +82,6 @@ export async function compareMinions(
     onWarnings: showsEffects ? (found) => warnings.push(...found) : undefined,
   });
   // A comparison that looks only for schema violations may come across broken references, too.
-  // Don't copy the effects that are shown, because `countOmittedNames` knows them by identity.
   const found = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
   return { effects: found, coverageOf, warnings, clock, dependencies };
 }
