@@ -458,8 +458,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     );
     await activate('Rename or move…');
     await field('Below').selectOption('db');
-    await enter('Reason (optional)', 'Shops are databases');
-    await activate('Save');
+    await tab.button('Propose…').waitFor();
+    await enter('Reason', 'Shops are databases');
+    await activate('Propose…');
     await tab.sees('Your change to the collection web-shop is not saved yet');
     await activate('Propose');
     await tab.sees('1 change proposed, not saved');

@@ -3,7 +3,7 @@ import type { ProposalView } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { writeReference } from '@colonnade/value/outline';
 import { call, hasStatus, type Item, seesEstate } from './client.ts';
-import { PAGE_ROWS, readPages } from './load.ts';
+import { PAGE_ROWS, readPages, useLoad } from './load.ts';
 import { findOwner } from './owner.ts';
 import { readOpen } from './proposals.ts';
 import { listProtections } from './protections.ts';
@@ -47,6 +47,21 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
     schemas: schemas.filter(({ collection_id: id }) => isAbove(id) || isBelow(id)),
     proposals,
   };
+}
+
+/**
+ * Whether a protection is certain to hold a change to the members of some collections. A rule may affect any minion.
+ * If the lookup fails, this returns false, and the write asks as usual.
+ */
+export function useIsHeld(collections: readonly string[] | 'any'): boolean {
+  const { data: protections = [] } = useLoad(async (signal) => {
+    const found = await listProtections(signal);
+    if (found.length > 0) await readCollections(signal);
+    return found;
+  }, []);
+  return protections.some(
+    ({ collection: id }) => collections === 'any' || id === null || collections.flatMap(branchOf).includes(id),
+  );
 }
 
 /** Whether a proposal changes a pillar or, without `name`, anything in a scope. */

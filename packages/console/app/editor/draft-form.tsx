@@ -77,8 +77,8 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
   return (
     <Confirm
       title={title}
-      action={isHeld ? `${action.replace(/^Save/u, 'Propose')}…` : action}
-      needsReason={isHeld}
+      action={action}
+      isHeld={isHeld}
       onConfirm={onSave}
       onCancel={closeEditor}
       onProposed={end}

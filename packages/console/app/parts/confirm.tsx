@@ -17,8 +17,8 @@ type ConfirmProps = {
   onConfirm: ((reason: string) => Promise<unknown>) | undefined;
   /** False for a form that changes nothing or has its own reason field. */
   asksReason?: boolean;
-  /** True if the next step requires the reason. */
-  needsReason?: boolean;
+  /** True if the change will become a proposal, whose next step requires the reason. */
+  isHeld?: boolean;
   /** Also called to close the form after its write becomes a proposal. */
   onCancel: () => void;
   onProposed?: () => void;
@@ -34,7 +34,7 @@ export function Confirm({
   action,
   onConfirm,
   asksReason = true,
-  needsReason = false,
+  isHeld = false,
   onCancel,
   onProposed,
   hasDraft = false,
@@ -43,7 +43,7 @@ export function Confirm({
 }: ConfirmProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
-  const { reason, field } = useReason(needsReason ? 'Reason' : 'Reason (optional)');
+  const { reason, field } = useReason(isHeld ? 'Reason' : 'Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
     // A child may already have taken the focus.
@@ -81,7 +81,7 @@ export function Confirm({
       {hasDraft && isTransient(error) && <p>Your text is kept. Save again when the server is back.</p>}
       <div class="row">
         <button type="submit" class="main" disabled={!isReady}>
-          {action}
+          {isHeld ? `${/^Save/u.test(action) ? action.replace('Save', 'Propose') : 'Propose'}…` : action}
         </button>
         {otherButton}
         <Button onClick={onCancel}>{hasDraft ? 'Close' : 'Cancel'}</Button>

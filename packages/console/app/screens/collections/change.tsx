@@ -4,6 +4,7 @@ import { seesEstate } from '../../api/client.ts';
 import { type Collection, changeCollection, type Placement } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
+import { useIsHeld } from '../../api/safeguards.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { TextField } from '../../parts/labelled.tsx';
 import { Modal } from '../../parts/modal.tsx';
@@ -26,6 +27,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
     (signal) => (isMoved && seesEstate() ? tryMove(tree, collection.id, parent, signal) : undefined),
     [isMoved, parent],
   );
+  const isHeld = useIsHeld([collection.id, parent ?? []].flat()) && isMoved;
   const isRenamed = name !== collection.name;
   const fault = isRenamed ? findNameFault(name) : undefined;
   const isReady = name.trim() !== '' && fault === undefined && (isMoved ? !trial.isStale : isRenamed);
@@ -46,7 +48,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   const title = `Rename or move ${shown}`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm title={title} action="Save" onConfirm={isReady ? save : undefined} onCancel={onClose}>
+      <Confirm title={title} action="Save" isHeld={isHeld} onConfirm={isReady ? save : undefined} onCancel={onClose}>
         <TextField
           label="Display name"
           value={name}

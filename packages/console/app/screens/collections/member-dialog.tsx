@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
+import { useIsHeld } from '../../api/safeguards.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { Picker } from '../../parts/picker.tsx';
@@ -45,6 +46,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
   const collections = deed === 'add' ? [...others, collection] : others;
   const isPossible = minion !== undefined && fault === undefined;
   const outlook = useOutlook(isPossible ? { master: minion.master, id: minion.id, collections } : undefined);
+  const isHeld = useIsHeld([collection, ...others, ...(minion?.rule_collections ?? [])]);
   const save = async (one: Minion, reason: string) => {
     await saveAndAnnounce(
       one,
@@ -64,6 +66,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
       <Confirm
         title={title}
         action={words.action}
+        isHeld={isHeld}
         onConfirm={isPossible && outlook.isSettled ? (reason) => save(minion, reason) : undefined}
         onCancel={onClose}
       >

@@ -17,7 +17,7 @@ const PATHS_SHOWN = 5;
 
 type PreviewRequest = NonNullable<Request<'POST /explain/preview'>['body']>;
 /** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
-type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[] };
+type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[]; warnings: string[] };
 
 /**
  * Checks the minions that a rule would add to or remove from a collection.
@@ -41,7 +41,8 @@ export async function tryRule(
     return { master, minion_id: id, collections: [...new Set([...byRule, ...collections])] };
   };
   const sample = await Promise.all(interleave([joining.minions, leaving.minions]).map(suppose));
-  return await tryAll(sample, joining.count + leaving.count, signal);
+  // These warnings would be about adding each minion by hand. The rule's preview has its own.
+  return { ...(await tryAll(sample, joining.count + leaving.count, signal)), warnings: [] };
 }
 
 /**
@@ -92,7 +93,8 @@ async function tryAll(sample: readonly PreviewRequest[], total: number, signal: 
   const broken = merges
     .map(({ master, minion_id: id, keys }) => ({ minion: keyOf({ master, id }), paths: findBroken(keys) }))
     .filter(({ paths }) => paths.length > 0);
-  return { total, tried: merges.length, broken };
+  const warnings = [...new Set(merges.flatMap((one) => one.warnings ?? []))];
+  return { total, tried: merges.length, broken, warnings };
 }
 
 /** Warns about minions that would get no pillar, and says how many were checked. */
@@ -104,7 +106,7 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
   if (isStale) return <p class="faint">Checking references…</p>;
   if (error) return <p class="alarm">Could not check references: {error.message}.</p>;
   if (data === undefined) return null;
-  const { total, tried, broken } = data;
+  const { total, tried, broken, warnings } = data;
   const paths = [...new Set(broken.flatMap((one) => one.paths))];
   return (
     <>
@@ -116,6 +118,9 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
           {paths.length > PATHS_SHOWN && ` and ${paths.length - PATHS_SHOWN} more`}.
         </p>
       )}
+      {warnings.map((warning) => (
+<p key={warning}>Warning: {warning}</p>
+))}
       {tried < total ? (
         <p class="faint">
           References were checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.

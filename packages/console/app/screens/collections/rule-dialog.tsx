@@ -7,6 +7,7 @@ import { useLoad } from '../../api/load.ts';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { isSame } from '../../lib/values.ts';
+import { useIsHeld } from '../../api/safeguards.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
@@ -36,6 +37,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const isCurrent = rested === read && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
   const trial = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
+  const isHeld = useIsHeld('any');
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
@@ -53,6 +55,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
       <Confirm
         title={title}
         action={stored && draft.parts.length === 0 ? 'Remove the rule' : 'Save'}
+        isHeld={isHeld}
         onConfirm={isChanged && matches && !trial.isStale ? save : undefined}
         onCancel={onClose}
         otherButton={clear}

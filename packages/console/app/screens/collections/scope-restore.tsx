@@ -7,6 +7,7 @@ import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { ActionError } from '../../parts/states.tsx';
+import { useSafeguards } from '../../parts/safeguards.tsx';
 import { announce } from '../../parts/toast.tsx';
 
 const GROUPS = [
@@ -27,6 +28,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
   const plan = isStale ? undefined : data;
   const count = plan ? plan.create.length + plan.update.length + plan.delete.length : 0;
   const isBlocked = plan !== undefined && (plan.conflicts.length > 0 || plan.next_cursor !== null);
+  const isHeld = Boolean(useSafeguards(pillarenv).data?.covering.length);
   const save =
     plan &&
     (async (reason: string) => {
@@ -39,6 +41,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
     <Confirm
       title={`Put all pillars of ${showName(describeScope(pillarenv).name)} back`}
       action={`Save ${formatCount(count, 'change')}`}
+      isHeld={isHeld}
       onConfirm={count > 0 && !isBlocked && plan?.refusal === undefined ? save : undefined}
       onCancel={onClose}
     >

@@ -4,6 +4,7 @@ import { call } from '../../api/client.ts';
 import { type Minion, saveMemberships } from '../../api/fleet.ts';
 import { useAction, useLoad } from '../../api/load.ts';
 import { mayOnMinions } from '../../api/rights.ts';
+import { useIsHeld } from '../../api/safeguards.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
@@ -56,6 +57,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
   const outlook = useOutlook(isChanged ? { master, id, collections } : undefined);
+  const isHeld = useIsHeld([...collections, ...minion.collections, ...(minion.rule_collections ?? [])]);
   const save = async (reason: string) => {
     await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} were saved.`);
     onClose();
@@ -67,6 +69,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
       <Confirm
         title={title}
         action="Save"
+        isHeld={isHeld}
         onConfirm={isChanged && outlook.isSettled ? save : undefined}
         onCancel={onClose}
       >

@@ -19,7 +19,7 @@ const GROUPS = [
 
 /** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
 type MembershipChange = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
-type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; hasValues: boolean };
+type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; warnings: string[]; hasValues: boolean };
 
 /** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
 export type MembershipPreview = Loaded<Found> & { isSettled: boolean };
@@ -55,6 +55,7 @@ async function loadPreview(
     ...comparePillars(before.keys, after.keys, hasValues),
     broken: findBroken(after.keys),
     byRule: after.rule_collections ?? [],
+    warnings: after.warnings ?? [],
     hasValues,
   };
 }
@@ -65,7 +66,7 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Me
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
   if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;
-  const { broken, byRule, hasValues } = data;
+  const { broken, byRule, warnings, hasValues } = data;
   const groups = GROUPS.filter(([group]) => data[group].length > 0);
   return (
     <section class="outlook" aria-label="Effects" aria-busy={isStale}>
@@ -77,6 +78,9 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Me
           {broken.length > BROKEN_SHOWN && ` and ${broken.length - BROKEN_SHOWN} more`}.
         </p>
       )}
+      {warnings.map((warning) => (
+<p key={warning}>Warning: {warning}</p>
+))}
       {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
       {groups.map(([group, words]) => (
         <Group key={group} words={words} changes={data[group]} hasValues={hasValues} />
