@@ -60,7 +60,8 @@ export function useIsHeld(collections: readonly string[] | 'any'): boolean {
     return found;
   }, []);
   return protections.some(
-    ({ collection: id }) => collections === 'any' || id === null || collections.flatMap(branchOf).includes(id),
+    ({ collection: id }) =>
+      collections === 'any' || id === null || collections.flatMap(branchOf).includes(id),
   );
 }
 

@@ -48,7 +48,13 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   const title = `Rename or move ${shown}`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm title={title} action="Save" isHeld={isHeld} onConfirm={isReady ? save : undefined} onCancel={onClose}>
+      <Confirm
+        title={title}
+        action="Save"
+        isHeld={isHeld}
+        onConfirm={isReady ? save : undefined}
+        onCancel={onClose}
+      >
         <TextField
           label="Display name"
           value={name}

@@ -17,7 +17,12 @@ const PATHS_SHOWN = 5;
 
 type PreviewRequest = NonNullable<Request<'POST /explain/preview'>['body']>;
 /** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
-type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[]; warnings: string[] };
+type Trial = {
+  total: number;
+  tried: number;
+  broken: { minion: string; paths: string[] }[];
+  warnings: string[];
+};
 
 /**
  * Checks the minions that a rule would add to or remove from a collection.
@@ -119,8 +124,8 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
         </p>
       )}
       {warnings.map((warning) => (
-<p key={warning}>Warning: {warning}</p>
-))}
+        <p key={warning}>Warning: {warning}</p>
+      ))}
       {tried < total ? (
         <p class="faint">
           References were checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.

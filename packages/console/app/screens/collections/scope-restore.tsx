@@ -6,8 +6,8 @@ import { write } from '../../api/write.ts';
 import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Confirm } from '../../parts/confirm.tsx';
-import { ActionError } from '../../parts/states.tsx';
 import { useSafeguards } from '../../parts/safeguards.tsx';
+import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 
 const GROUPS = [

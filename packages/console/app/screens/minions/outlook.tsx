@@ -19,7 +19,12 @@ const GROUPS = [
 
 /** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
 type MembershipChange = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
-type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; warnings: string[]; hasValues: boolean };
+type Found = ReturnType<typeof comparePillars> & {
+  broken: string[];
+  byRule: string[];
+  warnings: string[];
+  hasValues: boolean;
+};
 
 /** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
 export type MembershipPreview = Loaded<Found> & { isSettled: boolean };
@@ -79,8 +84,8 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Me
         </p>
       )}
       {warnings.map((warning) => (
-<p key={warning}>Warning: {warning}</p>
-))}
+        <p key={warning}>Warning: {warning}</p>
+      ))}
       {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
       {groups.map(([group, words]) => (
         <Group key={group} words={words} changes={data[group]} hasValues={hasValues} />
