@@ -116,7 +116,7 @@ describe("an operator's daily work", () => {
     await privateFile(other.dir, 'size.json', '{"type": "integer"}');
     for (const line of [
       'import dry.json --yes',
-      'schema set size --schema size.json',
+      'schema set size --base --schema size.json',
       'token create reader --role viewer --save reader',
     ]) {
       const { code, stderr } = await other.pipe(line.split(' '), {});

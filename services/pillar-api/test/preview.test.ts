@@ -37,6 +37,7 @@ describe("a preview's request to a merger", () => {
 
   before(async () => {
     world = await startWorld();
+    await sendPlain(world.admin, 'PUT', '/review', { enabled: true });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     await sendPlain(world.admin, 'POST', '/pillars', {
       ...root,
@@ -206,7 +207,6 @@ describe("a preview's request to a merger", () => {
     const port = { tgt_type: 'collection', tgt_id: 'strict', name: 'port', value: 'text' };
     await sendPlain(world.admin, 'POST', '/pillars', port);
     await create('PUT', '/schemas/root%3Aport', { schema: { type: 'integer' } });
-    await sendPlain(world.admin, 'PUT', '/review', { enabled: true });
     await create('PUT', '/protections/prod', { collection: 'held', approvers: ['ann'] });
     const told = (body: object) => warningsAbout({ minion_id: 'dry-1', ...body }).then(String);
     assert.equal(await told({ collections: ['free'] }), 'undefined');
