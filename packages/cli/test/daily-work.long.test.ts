@@ -102,34 +102,6 @@ describe("an operator's daily work", () => {
     assert.match(await run('diff motd --collection shop'), /moved from env:dev to collection:shop/u);
   });
 
-  test('a dry run of "minion add" tells even a viewer what would be refused, and how much it checked', async () => {
-    const ids = Array.from({ length: 101 }, (_, i) => `dry-${i}`);
-    const records = [
-      { kind: 'master', id: 'dry' },
-      { kind: 'collection', id: 'strict', name: 'strict' },
-      { kind: 'pillar', tgt_type: 'collection', collection_id: 'strict', name: 'size', value: 'text' },
-      ...ids.map((id) => ({ kind: 'minion', master: 'dry', id })),
-    ];
-    await using own = await stackForTests();
-    await using other = await bundledCli(environmentOf(own));
-    await privateFile(other.dir, 'dry.json', JSON.stringify(records));
-    await privateFile(other.dir, 'size.json', '{"type": "integer"}');
-    for (const line of [
-      'import dry.json --yes',
-      'schema set size --base --schema size.json',
-      'token create reader --role viewer --save reader',
-    ]) {
-      const { code, stderr } = await other.pipe(line.split(' '), {});
-      assert.equal(code, 0, stderr);
-    }
-    const { code, stderr } = await other.pipe('minion add dry * --collection strict --dry-run'.split(' '), {
-      env: { COLONNADE_TOKEN_FILE: `${other.dir}/reader/token` },
-    });
-    assert.equal(code, 0);
-    assert.match(stderr, /warning: dry-\d+: saving this would be refused: .*must be integer/u);
-    assert.match(stderr, /checked 100 of 101 minions: a dry run checks up to 100\n/u);
-  });
-
   test('many minions join and leave a collection, or none if one is unknown', async () => {
     assert.match(await run('minion add east db-1 wbe-2 --collection shop', 3), /did you mean web-2\?/u);
     assert.match(await run('minion add east db-1 --collection shop --dry-run'), /east +db-1 +- +shop\n/u);
@@ -422,5 +394,26 @@ describe("an operator's daily work", () => {
       await notes('app --minion web-2 --value-file refers.yaml'),
       /the reference at app:db in \w+ \S+ replaces the whole mapping from collection late/u,
     );
+  });
+
+  test('a dry run of "minion add" tells even a viewer what would be refused, and how much it checked', async () => {
+    const ids = Array.from({ length: 101 }, (_, i) => `dry-${i}`);
+    const records = [
+      { kind: 'master', id: 'dry' },
+      { kind: 'collection', id: 'strict', name: 'strict' },
+      { kind: 'pillar', tgt_type: 'collection', collection_id: 'strict', name: 'size', value: 'text' },
+      ...ids.map((id) => ({ kind: 'minion', master: 'dry', id })),
+    ];
+    await privateFile(cli.dir, 'dry.json', JSON.stringify(records));
+    await privateFile(cli.dir, 'size.json', '{"type": "integer"}');
+    await run('import dry.json --yes');
+    await run('schema set size --base --schema size.json');
+    await run('token create reader --role viewer --save reader');
+    const { code, stderr } = await cli.pipe('minion add dry * --collection strict --dry-run'.split(' '), {
+      env: { COLONNADE_TOKEN_FILE: `${cli.dir}/reader/token` },
+    });
+    assert.equal(code, 0);
+    assert.match(stderr, /warning: dry-\d+: saving this would be refused: .*must be integer/u);
+    assert.match(stderr, /checked 100 of 101 minions: a dry run checks up to 100\n/u);
   });
 });

@@ -207,6 +207,7 @@ describe("a preview's request to a merger", () => {
     const port = { tgt_type: 'collection', tgt_id: 'strict', name: 'port', value: 'text' };
     await sendPlain(world.admin, 'POST', '/pillars', port);
     await create('PUT', '/schemas/root%3Aport', { schema: { type: 'integer' } });
+    await world.tokenOf(['viewer'], 'ann');
     await create('PUT', '/protections/prod', { collection: 'held', approvers: ['ann'] });
     const told = (body: object) => warningsAbout({ minion_id: 'dry-1', ...body }).then(String);
     assert.equal(await told({ collections: ['free'] }), 'undefined');
