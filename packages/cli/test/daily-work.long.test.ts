@@ -407,6 +407,7 @@ describe("an operator's daily work", () => {
     await privateFile(cli.dir, 'dry.json', JSON.stringify(records));
     await privateFile(cli.dir, 'size.json', '{"type": "integer"}');
     await run('import dry.json --yes');
+    await run('review enable');
     await run('schema set size --base --schema size.json');
     await run('token create reader --role viewer --save reader');
     const { code, stderr } = await cli.pipe('minion add dry * --collection strict --dry-run'.split(' '), {
