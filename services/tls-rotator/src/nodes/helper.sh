@@ -298,11 +298,13 @@ note | roll-back)
 annotate)
   # The arguments are the hashes of the manifest before and after. A parked manifest has no hash here, so it is never
   # recreated behind the restorer's back.
-  cat >"$home/annotated"
-  [ "$(sum "$home/annotated")" = "$2" ] || fail 'the annotated manifest is incomplete'
+  # After a change of leader, two rotators may annotate at once, so each checks and installs its own copy.
+  annotated=$(mktemp "$home/annotated-XXXXXXXX")
+  trap 'rm -f "$annotated"' EXIT
+  cat >"$annotated"
+  [ "$(sum "$annotated")" = "$2" ] || fail 'the annotated manifest is incomplete'
   [ "$(sum "$manifest")" = "$1" ] || fail 'the manifest has changed in the meantime'
-  replace "$manifest" 0600 <"$home/annotated"
-  rm -f "$home/annotated"
+  (replace "$manifest" 0600 <"$annotated")
   ;;
 park)
   # If the rotator dies before it sends a full line, nothing is changed.

@@ -129,3 +129,18 @@ test('annotates only a manifest that is unchanged and in place, and only with a 
   assert.equal(annotate('after', 'after'), 3);
   assert.deepEqual(readdirSync(folder), []);
 });
+
+test('a second rotator that annotates at the same moment cannot empty the manifest', async () => {
+  await using dir = await tempDir('helper');
+  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  const manifest = path.join(folder, 'kube-apiserver.yaml');
+  for (const one of [folder, home]) mkdirSync(one);
+  writeFileSync(manifest, 'before');
+  const args = ['colonnade', 'annotate', manifest, '/none', '-', hashOf('before'), hashOf('after')];
+  // The second one loses its connection just as the first, whose checks have passed, starts its draft.
+  const second = ['/bin/sh', '-c', helper, ...args].map(quote).join(' ');
+  const mktemp = `mktemp() { case $1 in */manifests/*) ${second} </dev/null || true ;; esac; command mktemp "$1"; }\n`;
+  const { status, stderr } = spawnSync('/bin/sh', ['-c', mktemp + helper, ...args], { input: 'after' });
+  assert.match(String(stderr), /incomplete/u);
+  assert.deepEqual([status, readFileSync(manifest, 'utf8'), readdirSync(home)], [0, 'after', []]);
+});
