@@ -67,7 +67,7 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'SSHKeyRefused':
       return `Add the public key to authorized_keys on the node, or store a different key: ${store(oidc?.ssh?.keySecretRef)}`;
     case 'ForwardingRefused':
-      return 'Set "AllowTcpForwarding local" in its sshd_config, then run this on the node: systemctl reload sshd';
+      return 'Set "AllowTcpForwarding local" in its sshd_config and add that address to any PermitOpen list, then run this on the node: systemctl reload sshd';
     case 'DowntimeNotAllowed':
       return `Allow it: kubectl patch ingresstls ${name} --type=merge -p '{"spec":{"apiServerOIDC":{"restart":{"allowDowntime":true}}}}'`;
     default:

@@ -57,12 +57,12 @@ type TlsError = Error & { code?: string; cert?: { subjectaltname?: string } };
 function obstacleOf(
   { code = '', cert, message }: TlsError,
   ssh: Ssh,
-  { serverName }: ReadyProbe,
+  { host, port, serverName }: ReadyProbe,
 ): Refusal | undefined {
   if (ssh.refusesForwarding())
     return {
       reason: 'ForwardingRefused',
-      message: "sshd refuses forwarding, so the node's API server cannot be checked",
+      message: `sshd refuses forwarding to ${joinHostPort(host, port)}, so the node's API server cannot be checked`,
     };
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return {
