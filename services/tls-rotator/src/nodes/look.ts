@@ -104,7 +104,7 @@ export type NodeInspection = ApiServerState & {
   loaded: string | undefined;
 };
 
-type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access' | 'loaded'>;
+type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>;
 
 /**
  * Inspects one node. Work in progress continues on the file that it started with, even if the spec has changed, because

@@ -1,6 +1,7 @@
 import type { TlsStep } from '@colonnade/contracts';
 import { RETRY } from '../kube/client.ts';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
+import { withoutUnparsable } from '../rules/bundles.ts';
 import { hashOf } from '../rules/certificates.ts';
 import type { Journal, NodeFacts } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
@@ -84,6 +85,9 @@ export type NodeSeen = {
   /** The CAs to keep trusting in addition to the new ones. */
   trusted: string;
   facts: NodeFacts;
+  ready: boolean;
+  /** The SHA-256 of the API server's loaded configuration, or undefined if it reports none. */
+  loaded: string | undefined;
   /** The file that work started with, if the spec now names a different one. */
   begunWith: string | undefined;
 };
@@ -93,10 +97,8 @@ export type NodeSeen = {
  * allowed, the plan only finishes the work in progress.
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
-export function planFor(
-  job: PlanJob,
-  { present, trusted, facts, begunWith }: NodeSeen,
-): NodePlan & { bundle: string } {
+export function planFor(job: PlanJob, seen: NodeSeen): NodePlan & { bundle: string } {
+  const { present, trusted, facts, begunWith } = seen;
   const { oidc, source } = job;
   const waits = { ...attemptsOf(job), ...waitsOf(oidc, begunWith === undefined ? undefined : facts.journal) };
   const bundle = source?.facts.caBundle;
@@ -105,13 +107,28 @@ export function planFor(
     const target = facts.journal?.target ?? facts.ca?.hash ?? '';
     return { ...waits, target, keyTarget: undefined, bundle: present };
   }
-  const text = textFor(oidc, trustOf(job, bundle), trusted);
+  const trust = trustOf(job, bundle);
+  // Older Kubernetes releases parse more, and the ingress may still depend on such a CA. Once work has started, the
+  // API server may be down, so the journal tells what was decided.
+  const whole = textFor(oidc, trust, trusted, (all) => all);
+  const isParsable =
+    facts.journal === undefined ? hasLoadedFile(seen) : facts.journal.target === hashOf(whole);
+  const text = isParsable ? whole : textFor(oidc, trust, trusted, withoutUnparsable);
   return {
     ...waits,
     target: hashOf(text),
     keyTarget: source?.caKey === undefined ? undefined : hashOf(source.caKey),
     bundle: text,
   };
+}
+
+/** Whether the API server works with the node's file as it is now, which proves that it can parse every CA in it. */
+function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSeen): boolean {
+  if (!ready || ca === undefined) return false;
+  if (loaded !== undefined) return loaded === ca.hash;
+  return (
+    processes.length > 0 && processes.every(({ ageMs, unread }) => unread === undefined && ageMs < ca.ageMs)
+  );
 }
 
 /** Nodes remember attempts, so include the UID to tell a recreated object from its predecessor. */
@@ -141,12 +158,18 @@ function waitsOf(
 /**
  * Returns the new contents of the node's file: a bundle, or a configuration that embeds it. A file that needs no change
  * is returned as is.
+ * @param keep returns the part of the node's bundle that may stay
  */
-function textFor({ reload }: OidcSpec, trust: TrustFacts, present: string): string {
-  if (!reload.enabled) return bundleFor(trust, present).text;
+function textFor(
+  { reload }: OidcSpec,
+  trust: TrustFacts,
+  present: string,
+  keep: (bundle: string) => string,
+): string {
+  if (!reload.enabled) return bundleFor(trust, keep(present)).text;
   const { issuerURL = '' } = reload;
   const now = readIssuerCa(present, issuerURL);
-  const { text } = bundleFor(trust, now);
+  const { text } = bundleFor(trust, keep(now));
   return text === now ? present : writeIssuerCa(present, issuerURL, text);
 }
 

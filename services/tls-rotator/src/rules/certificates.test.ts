@@ -76,12 +76,8 @@ describe('the source', () => {
     }
   });
 
-  test("neither counts nor keeps a node's certificates that its API server cannot use", () => {
-    for (const present of [
-      makeCa(dir.path, 'negative', '-5').cert,
-      other.cert.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE'),
-      `# ${other.cert}`,
-    ]) {
+  test("neither counts nor keeps a node's certificates that its API server skips", () => {
+    for (const present of [other.cert.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE'), `# ${other.cert}`]) {
       assert.equal(joinBundles(root.cert, present), root.cert);
       assert.ok(!bundleHolds(present, present));
     }

@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
+import { makeCa } from '../../test/pki.ts';
+import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
+import { checkSource, hashOf } from '../rules/certificates.ts';
+import type { Journal } from '../rules/node-facts.ts';
+import type { Source } from '../source.ts';
+import { parseSpec } from '../spec.ts';
+import { planFor } from './plan-node.ts';
+
+const ISSUER = 'https://issuer.test';
+const CONFIG = `kind: AuthenticationConfiguration\njwt:\n  - issuer:\n      url: ${ISSUER}\n`;
+const FILE_AGE_MS = 60_000;
+
+type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: Journal };
+
+describe('a CA on a node that Go cannot parse', () => {
+  let dir: TempDir;
+  let source: Source;
+  let [odd, newer] = ['', ''];
+  before(async () => {
+    dir = await tempDir('plan-node');
+    const ca = makeCa(dir.path, 'newer');
+    const { cert: crt, key } = ca.issue('leaf');
+    const verdict = checkSource({ crt, key, ca: ca.cert }, Date.now());
+    assert.ok(verdict.ok);
+    source = { facts: verdict.facts, data: { 'tls.crt': '', 'tls.key': '' }, caKey: undefined };
+    [odd, newer] = [makeCa(dir.path, 'odd', '-5').cert, ca.cert];
+  });
+  after(() => dir[Symbol.asyncDispose]());
+
+  /** By default, the API server is ready and started after the file was written. */
+  function plan(present: string, { ready = true, serverAgeMs = 1, loaded, journal }: Node = {}): string {
+    const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
+    const reload = { enabled: loaded !== undefined, issuerURL: ISSUER };
+    const ingress = {
+      metadata: { name: 'x', uid: 'u', resourceVersion: '1' },
+      spec: {
+        sourceSecretRef: { namespace: 'ingress', name: 'tls' },
+        namespaces: ['*'],
+        apiServerOIDC: { enabled: true, ssh, reload },
+      },
+    };
+    const oidc = parseSpec(ingress).apiServerOIDC;
+    const facts = {
+      ca: { hash: hashOf(present), ageMs: FILE_AGE_MS },
+      keyHash: undefined,
+      manifest: { where: 'in-place', ageMs: FILE_AGE_MS },
+      processes: [{ id: '1', ageMs: serverAgeMs }],
+      armed: false,
+      journal,
+    } as const;
+    const seen = { present, trusted: present, facts, ready, loaded, begunWith: undefined };
+    return planFor({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, seen).bundle;
+  }
+
+  test('is removed if the API server has not loaded it, even from a file that has the new CA', () => {
+    for (const node of [{ ready: false }, { serverAgeMs: 2 * FILE_AGE_MS }]) {
+      assert.equal(plan(odd, node), newer);
+      assert.equal(plan(newer + odd, node).trim(), newer.trim());
+    }
+    const config = writeIssuerCa(CONFIG, ISSUER, newer + odd);
+    assert.equal(readIssuerCa(plan(config, { loaded: 'another' }), ISSUER).trim(), newer.trim());
+  });
+
+  test('stays trusted during the change if an older API server works with it', () => {
+    assert.equal(plan(odd), newer + odd);
+    assert.equal(plan(newer + odd), newer + odd);
+    const config = writeIssuerCa(CONFIG, ISSUER, odd);
+    const node = { loaded: hashOf(config), serverAgeMs: 2 * FILE_AGE_MS };
+    assert.equal(readIssuerCa(plan(config, node), ISSUER), newer + odd);
+  });
+
+  test('keeps the same fate while the API server restarts', () => {
+    for (const begun of [newer + odd, newer]) {
+      const hashes = { target: hashOf(begun), previous: hashOf(odd) };
+      const journal = { version: 1, phase: 'forward', ...hashes, oldProcesses: [], parks: 1 } as const;
+      for (const ready of [false, true]) assert.equal(plan(odd, { ready, journal }), begun);
+    }
+  });
+});
