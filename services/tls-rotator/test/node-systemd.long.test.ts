@@ -5,6 +5,7 @@ import { skipWithoutNodes, skipWithoutSystemd } from '../../../test/support/kube
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type Access, createNodeSession, type NodeSession } from '../src/nodes/session.ts';
+import { hashOf } from '../src/rules/certificates.ts';
 import { NO_FILE } from '../src/rules/node-facts.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
@@ -47,7 +48,11 @@ describe('a node with systemd', {
 
   const park = async (restoreMs: number) => {
     const args = [String(restoreMs)];
-    await session.run(access, { verb: 'begin', input: `${JSON.stringify(JOURNAL)}\nnext\n` });
+    await session.run(access, {
+      verb: 'begin',
+      args: [hashOf('next\n')],
+      input: `${JSON.stringify(JOURNAL)}\nnext\n`,
+    });
     await session.run(access, { verb: 'arm', args });
     await session.run(access, { verb: 'park', args, input: `${JSON.stringify(JOURNAL)}\n` });
     const { manifest, armed } = await session.look(access);

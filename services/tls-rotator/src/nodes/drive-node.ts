@@ -210,7 +210,11 @@ async function perform(job: DriveJob, action: Change): Promise<void> {
   const deadline = String(restoreMs(oidc));
   switch (action.do) {
     case 'begin':
-      return session.run(access, { verb: 'begin', input: `${journalLine(action.journal)}${payload.bundle}` });
+      return session.run(access, {
+        verb: 'begin',
+        args: [hashOf(payload.bundle)],
+        input: `${journalLine(action.journal)}${payload.bundle}`,
+      });
     case 'write':
       return session.run(access, { verb: action.which === 'target' ? 'write' : 'write-previous' });
     case 'write-key':

@@ -269,10 +269,13 @@ read-ca) if [ -e "$ca" ]; then cat "$ca"; fi ;;
 read-manifest) if [ -e "$manifest" ]; then cat "$manifest"; fi ;;
 read-previous) if [ -e "$previous" ]; then cat "$previous"; fi ;;
 begin)
-  # Standard input holds the journal on one line, then the bundle. Only the first `begin` backs up the current file.
+  # Standard input holds the journal on one line, then the bundle, whose hash is the argument. Only the first `begin`
+  # backs up the current file.
   prepare
   IFS= read -r text
   cat >"$staged.new"
+  # A lost connection looks like the end of the input.
+  [ "$(sum "$staged.new")" = "$1" ] || fail 'the new bundle is incomplete'
   sync "$staged.new"
   mv -f "$staged.new" "$staged"
   if [ ! -e "$journal" ]; then

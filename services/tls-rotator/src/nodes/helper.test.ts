@@ -144,3 +144,16 @@ test('a second rotator that annotates at the same moment cannot empty the manife
   assert.match(String(stderr), /incomplete/u);
   assert.deepEqual([status, readFileSync(manifest, 'utf8'), readdirSync(home)], [0, 'after', []]);
 });
+
+test('begins no work with a bundle whose transfer was cut off', async () => {
+  await using dir = await tempDir('helper');
+  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  mkdirSync(folder);
+  const args = ['begin', path.join(folder, 'kube-apiserver.yaml'), '/none', '-', hashOf('bundle')];
+  // Only root may change the folder's owner.
+  const begin = (input: string) =>
+    spawnSync('/bin/sh', ['-c', `chown() { :; }\n${helper}`, 'colonnade', ...args], { input }).status;
+  assert.deepEqual([begin('{}\nbun'), readdirSync(home)], [3, ['next-ca.new']]);
+  assert.deepEqual([begin('{}\nbundle'), readdirSync(home)], [0, ['journal', 'next-ca']]);
+  assert.equal(readFileSync(path.join(home, 'next-ca'), 'utf8'), 'bundle');
+});
