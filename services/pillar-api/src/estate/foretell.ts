@@ -4,15 +4,24 @@ import { actorNamed, type Change, type Outcome } from './pipeline-types.ts';
 
 /** Someone may be typing, so the answer should not wait for a comparison of many minions. */
 const LONGEST_MS = 2000;
+const UNFINISHED = 'the checks did not finish, so saving this may still be refused';
 
-type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'onRecords'>;
+type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches'>;
 
 /**
  * Returns what the pipeline would say about a change: why it would refuse or hold it, and its warnings. It ignores the
  * caller's rights, because someone else may make the change, so the caller must be allowed to read the whole estate.
  */
-export function foretell(estate: Pick<Estate, 'preview'>, by: string, change: Asked): Promise<string[]> {
-  return warnOf(estate, by, change, () => true);
+export async function foretell(
+  estate: Pick<Estate, 'preview'>,
+  by: string,
+  change: Asked,
+): Promise<string[]> {
+  try {
+    return (await foretellOutcome(estate, by, change)).warnings;
+  } catch (thrown) {
+    return [asWarning(thrown)];
+  }
 }
 
 /**
@@ -24,29 +33,43 @@ export async function foretellOutcome(
   by: string,
   change: Asked,
 ): Promise<{ outcome: Outcome; warnings: string[] }> {
-  let outcome: Outcome | undefined;
+  const limit = new AbortController();
+  let early: Outcome | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  // The time starts here, because matching a rule against a large fleet could use all of it.
   const onRecords = (found: Outcome) => {
-    outcome = found;
+    early = found;
+    timer = setTimeout(() => limit.abort(), LONGEST_MS);
   };
-  const warnings = await warnOf(estate, by, { ...change, onRecords }, () => outcome !== undefined);
-  return { outcome: outcome as Outcome, warnings };
+  try {
+    const outcome = await estate.preview({
+      ...change,
+      actor: actorNamed(by),
+      signal: limit.signal,
+      onRecords,
+    });
+    const warnings = [
+      ...outcome.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => refusal(detail)),
+      ...outcome.held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
+      ...outcome.warnings.map(({ detail }) => detail),
+    ];
+    return { outcome, warnings };
+  } catch (thrown) {
+    if (early === undefined) throw thrown;
+    return { outcome: early, warnings: [limit.signal.aborted ? UNFINISHED : asWarning(thrown)] };
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
-async function warnOf(estate: Pick<Estate, 'preview'>, by: string, change: Asked, canAnswer: () => boolean) {
-  const signal = AbortSignal.timeout(LONGEST_MS);
-  const refusal = (why: string) => `saving this would be refused: ${why}`;
-  try {
-    const { faults, held, warnings } = await estate.preview({ ...change, actor: actorNamed(by), signal });
-    return [
-      ...faults.filter(({ isRefused }) => isRefused).map(({ detail }) => refusal(detail)),
-      ...held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
-      ...warnings.map(({ detail }) => detail),
-    ];
-  } catch (thrown) {
-    if (!canAnswer()) throw thrown;
-    if (signal.aborted || (thrown instanceof ColonnadeError && thrown.retryable))
-      return ['the checks did not finish, so saving this may still be refused'];
-    if (thrown instanceof ColonnadeError && thrown.code !== 'internal') return [refusal(thrown.message)];
-    throw thrown;
-  }
+/** @throws the error itself if it says nothing about the change */
+function asWarning(thrown: unknown): string {
+  if (!(thrown instanceof ColonnadeError)) throw thrown;
+  if (thrown.retryable) return UNFINISHED;
+  if (thrown.code === 'internal') throw thrown;
+  return refusal(thrown.message);
+}
+
+function refusal(why: string): string {
+  return `saving this would be refused: ${why}`;
 }
