@@ -3,7 +3,9 @@ import {
   type BulkFormat,
   type Call,
   ColonnadeError,
+  hasOutline,
   type ImportReport,
+  MERGE_OPTIONS,
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
@@ -82,7 +84,7 @@ export async function importEstate(
       for (const { line, planned } of steps) {
         if (planned.change === undefined) continue;
         const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
-        const record = withoutEarlierFacts(recordOf({ change: mutation, stored: planned.stored }));
+        const record = withoutEarlierContent(recordOf({ change: mutation, stored: planned.stored }));
         if (!mayHaveEffects(record)) continue;
         if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
         if (!isKept(record)) continue;
@@ -133,10 +135,16 @@ function mayHaveEffects(record: RecordChange): boolean {
   return record.kind !== 'task' && record.kind !== 'template' && record.kind !== 'service';
 }
 
-/** No check of minions reads the earlier facts, which would double the memory that inventories take. */
-function withoutEarlierFacts(record: RecordChange): RecordChange {
-  if (record.kind !== 'inventory' || record.before === undefined) return record;
-  return { ...record, before: { ...record.before, facts: null } };
+/**
+ * Drops the earlier content that no check of minions reads, which would double the memory that an import takes. Markers
+ * and merge options stay, because they decide which names the change affects.
+ */
+function withoutEarlierContent(record: RecordChange): RecordChange {
+  if (record.before === undefined) return record;
+  if (record.kind === 'inventory') return { ...record, before: { ...record.before, facts: null } };
+  if (record.kind !== 'pillar' || record.before.name === MERGE_OPTIONS || hasOutline(record.before.value))
+    return record;
+  return { ...record, before: { ...record.before, value: null } };
 }
 
 /** Plans each record in turn. A rejected record aborts a real import, while a dry run reports it and continues. */

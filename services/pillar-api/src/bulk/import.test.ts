@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { MERGE_OPTIONS, rootTarget, startCall } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { type Principal, rightsOf } from '../auth/authenticate.ts';
+import { createReferenceCache } from '../effects/reference-cache.ts';
+import { actorNamed, type Change, type PillarChange } from '../estate/pipeline-types.ts';
+import { createEstate } from '../pipeline/submit.ts';
+import { importEstate } from './import.ts';
+
+test('an import holds on to the values that it replaces only if a check needs them', async () => {
+  await using dir = await tempDir('import');
+  await using sqlite = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  // With reviews, an import keeps every pillar for the schema check.
+  const store = { ...sqlite, hasReviews: async () => true };
+  const given = {
+    store,
+    references: createReferenceCache(store),
+    newCall: () => startCall(60_000),
+    checkSyntax: async () => {},
+    createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
+    onWritten() {},
+  };
+  const estate = createEstate(given as unknown as Parameters<typeof createEstate>[0]);
+  const actor = actorNamed('ann');
+  const options = { users: 'deep' };
+  const stored: Record<string, Value> = { motd: 'a long text', [MERGE_OPTIONS]: options };
+  const mutations = Object.entries(stored).map(
+    ([name, value]): Mutation => ({
+      kind: 'pillar.create',
+      record: { pid: name, ...rootTarget, name, value, isSecret: false },
+    }),
+  );
+  await estate.submit({ door: 'pillar', actor, mutations });
+
+  let kept: readonly PillarChange[] = [];
+  const preview = async (change: Change) => {
+    const outcome = await estate.preview(change);
+    kept = outcome.pillars;
+    return outcome;
+  };
+  const lines = Object.keys(stored).map((name) =>
+    Buffer.from(`${JSON.stringify({ kind: 'pillar', tgt_type: 'root', name, value: {} })}\n`),
+  );
+  const parts = { ...given, estate: { ...estate, preview } };
+  const { counts } = await importEstate(parts as unknown as Parameters<typeof importEstate>[0], {
+    stream: Readable.from(lines),
+    format: 'json',
+    principal: { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal,
+    actor,
+    signal: new AbortController().signal,
+    dryRun: false,
+    replaceSecrets: false,
+    showsEffects: false,
+    confirm: undefined,
+  });
+  assert.equal(counts.pillars?.updated, 2);
+  assert.equal(JSON.stringify(kept.map(({ before }) => before?.value)), JSON.stringify([null, options]));
+});
