@@ -60,6 +60,19 @@ const joining = (...collections: string[]): Mutation => ({
   expect: 'absent',
   record: { master: 'm', id: 'a', collections, registeredBy: 'ann' },
 });
+const deliveringTask: Mutation = {
+  kind: 'task.copy',
+  record: {
+    id: 'job',
+    templateId: 't',
+    state: 'created',
+    minions: [],
+    collections: ['db'],
+    delivery: '{}',
+    expiresAtMs: undefined,
+    endedAtMs: undefined,
+  },
+};
 
 /** Each change, a role that may not make it, and the permission that it lacks. Later ones build on earlier ones. */
 const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
@@ -85,6 +98,7 @@ const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
     'pillar:write',
   ],
   ['import', create('size', taskTemplateTarget('t', 'bob')), 'editor', 'collection:assign-owner'],
+  ['import', deliveringTask, 'editor', 'secret:reveal'],
   ['minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }, WEB, 'minion:write'],
 ];
 
