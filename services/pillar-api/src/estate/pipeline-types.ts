@@ -164,7 +164,7 @@ export type Fault = {
 export type Outcome = Required<Write> & {
   /**
    * The changed records, in the order of their mutations. An import may be too large to hold, so it keeps only the
-   * records that the checks of minions need, and no earlier facts of an inventory.
+   * records that the checks of minions need, and no earlier facts or plain values.
    */
   records: readonly RecordChange[];
   /** The pillars among `records`. */
