@@ -262,7 +262,7 @@ describe('failures on nodes', {
 
   soakTest('names the address and the error when an API server cannot be reached', async () => {
     await plane.cluster.change('common', { apiServerOIDC: { apiServer: { port: 6444 } } });
-    const message = new RegExp(`is not ready \\(${one.address}:6444: .*Connection refused`, 'u');
+    const message = /is not ready \(127\.0\.0\.1:6444: .*Connection refused/u;
     await untilMessage('APIServersRotated', 'False RollingOut', message);
     await plane.cluster.change('common', { apiServerOIDC: { apiServer: null } });
     await rotated();

@@ -83,7 +83,7 @@ test('judges a process by its own flags, and listens where it does', () => {
   const look = (flags: string, same = '-') =>
     parseLook(`manifest in-place 1\nprocess p 2 ${btoa(flags.replaceAll(' ', '\n'))} ${same}\nend\n`, '/ca');
   const right = look('kube-apiserver --oidc-ca-file=/ca --bind-address=192.0.2.7');
-  assert.deepEqual([right.processes[0]?.unread, right.listensOn], [undefined, '192.0.2.7']);
+  assert.deepEqual([right.processes[0]?.unread, right.words.at(-1)], [undefined, '--bind-address=192.0.2.7']);
   assert.match(look('--oidc-ca-file=/other').processes[0]?.unread ?? '', /has --oidc-ca-file=\/other/u);
   assert.equal(look('--oidc-ca-file=/link', 'same-file').processes[0]?.unread, undefined);
 });

@@ -1,7 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import {
   isSamePod,
-  listeningAddress,
   type Pod,
   readPod,
   whyManifestIgnores,
@@ -13,10 +12,10 @@ import { type NodeFacts, type NodeProcess, parseJournal } from '../rules/node-fa
 /**
  * Parses the output of the helper's `look` verb.
  * @param file the path of the CA file on the node
- * @returns the facts, and the address that the API server listens on
+ * @returns the facts, and the API server's command line
  * @throws ColonnadeError `unprocessable` if the output is incomplete
  */
-export function parseLook(text: string, file: string): NodeFacts & { listensOn: string } {
+export function parseLook(text: string, file: string): NodeFacts & { words: readonly string[] } {
   const lines = text.trimEnd().split('\n');
   const all = (word: string) =>
     lines.map((line) => line.split(' ')).flatMap(([first, ...rest]) => (first === word ? [rest] : []));
@@ -36,7 +35,7 @@ export function parseLook(text: string, file: string): NodeFacts & { listensOn: 
       .filter(([, content]) => isSamePod(pod, readPod(decode(content))))
       .map(([path]) => decode(path)),
     processes: servers.map(({ process }) => process),
-    listensOn: listeningAddress(server?.words ?? wordsOf(pod)),
+    words: server?.words ?? wordsOf(pod),
     logs: all('log').map(([path, age]) => ({ path: decode(path), ageMs: readAge(age) })),
     savedLog: savedLog && decode(savedLog[0]),
     armed: lines.includes('armed'),

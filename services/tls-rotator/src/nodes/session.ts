@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { LOOPBACK } from '../rules/manifest.ts';
+import { LOOPBACK, listeningAddress } from '../rules/manifest.ts';
 import type { NodeFacts } from '../rules/node-facts.ts';
 import { caFileOf, type OidcSpec } from '../spec.ts';
 import { connectSsh } from '../ssh/connect.ts';
@@ -139,8 +139,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     node,
     inspect,
     async look(access) {
-      const { listensOn, ...facts } = parseLook(await helper(access, { verb: 'look' }), access.paths.ca);
-      host = listensOn;
+      const { words, ...facts } = parseLook(await helper(access, { verb: 'look' }), access.paths.ca);
+      host = listeningAddress(words, access.probe.port);
       return facts;
     },
     readCa: (access) => helper(access, { verb: 'read-ca' }),

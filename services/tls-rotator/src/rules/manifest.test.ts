@@ -60,7 +60,13 @@ test("follows a process's last flag through the manifest's mounts", () => {
 
 test('reaches an API server at its bind address, or on loopback if it listens everywhere', () => {
   for (const address of ['192.0.2.7', '2001:db8::7', '::1'])
-    assert.equal(listeningAddress([`--bind-address=${address}`]), address);
+    assert.equal(listeningAddress([`--bind-address=${address}`], 6443), address);
   for (const words of [[], ['--bind-address=0.0.0.0'], ['--bind-address', '::'], ['--bind-address=$(IP)']])
-    assert.equal(listeningAddress(words), '127.0.0.1');
+    assert.equal(listeningAddress(words, 6443), '127.0.0.1');
+});
+
+test('reaches a local proxy on loopback, if the port is not that of the API server', () => {
+  const words = ['--bind-address=192.0.2.7', '--secure-port=6443'];
+  assert.equal(listeningAddress(words, 6443), '192.0.2.7');
+  assert.equal(listeningAddress(words, 8443), '127.0.0.1');
 });

@@ -74,8 +74,10 @@ export function whyProcessIgnores(
 
 export const LOOPBACK = '127.0.0.1';
 
-/** Returns the address at which an API server with this command line can be reached from its own node. */
-export function listeningAddress(words: readonly string[]): string {
+/** Returns the address at which an API server with this command line can be reached on `port` from its own node. */
+export function listeningAddress(words: readonly string[], port: number): string {
+  // Another port than the server's own belongs to a local proxy.
+  if (Number(flagValue(words, '--secure-port') ?? port) !== port) return LOOPBACK;
   const address = flagValue(words, '--bind-address') ?? '';
   // Go accepts IPv4 connections on the IPv6 wildcard address too.
   return isIP(address) === 0 || /^[0.:]+$/u.test(address) ? LOOPBACK : address;
