@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import { FATAL_CA } from '../../../test/support/kubeadm/images.ts';
 import {
   type KubeadmPlane,
   logIn,
@@ -8,7 +9,9 @@ import {
   reportDowntime,
   startKubeadmPlane,
   untilDelivered,
+  untilLoginsWork,
   untilRotated,
+  untilStopped,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -20,7 +23,10 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
   });
   after(() => plane?.[Symbol.asyncDispose]());
 
-  /** Logs in throughout a scenario, like a client that tries the second API server if the first one fails. */
+  /**
+   * Logs in throughout a scenario, like a client that tries the second API server if the first one fails.
+   * @returns the nodes on which a login failed
+   */
   async function keepLoggingIn(t: TestContext, scenario: () => Promise<void>): Promise<string[]> {
     const { kube, issuer } = plane;
     const rounds: string[][] = [];
@@ -46,5 +52,14 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
     });
     assert.deepEqual(interrupted, ['cp-1', 'cp-2']);
     await untilRotated(plane, next);
+  });
+
+  test('a CA that crashes the first API server never reaches the second', async (t) => {
+    const interrupted = await keepLoggingIn(t, async () => {
+      await plane.setSource(plane.newMaterial(FATAL_CA));
+      assert.match(await untilStopped(plane), /^cp-1: start: .*The old CA was restored, and the API server is ready/u);
+    });
+    assert.deepEqual(interrupted, ['cp-1']);
+    await untilLoginsWork(plane);
   });
 });

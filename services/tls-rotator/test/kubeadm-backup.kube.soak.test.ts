@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import {
+  CA_PATH,
+  followRemedy,
+  type KubeadmPlane,
+  LIMIT,
+  MANIFEST,
+  readOn,
+  reportDowntime,
+  startKubeadmPlane,
+  untilLoginsWork,
+  untilRotated,
+  untilStopped,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('a single kubeadm node with a backup in its manifests folder', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  let node: KubeadmNode;
+  before(async () => {
+    plane = await startKubeadmPlane();
+    [node] = plane.kube.nodes;
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  const BACKUP = `${MANIFEST}.bak`;
+
+  async function untilRunsWith(caFile: string): Promise<void> {
+    const runs = async () => (await node.sh('pgrep -ax kube-apiserver')).includes(`--oidc-ca-file=${caFile}`);
+    await waitFor(`an API server that reads ${caFile}`, runs, LIMIT);
+    await untilLoginsWork(plane);
+  }
+
+  test('is refused by the name of that file, until the file is gone', async (t) => {
+    const [other, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.newMaterial('second')];
+    await node.sh(`cp ${CA_PATH} ${other}; sed s,${CA_PATH},${other}, ${MANIFEST} >${BACKUP}`);
+    await untilRunsWith(other);
+    const message = await reportDowntime(t, plane, async () => {
+      await plane.setSource(next);
+      return await untilStopped(plane);
+    });
+    const refusal = `${BACKUP} defines the same pod`;
+    assert.match(message, new RegExp(`^cp-1: look: ${refusal}.*The CA on the node was not changed`, 'u'));
+    assert.match(await plane.tls('plan common'), new RegExp(`${refusal}.*exit 8`, 'su'));
+    assert.equal(await readOn(node, CA_PATH), plane.first['ca.crt']);
+    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    await untilLoginsWork(plane);
+
+    await reportDowntime(t, plane, async () => {
+      await node.sh(`mv ${BACKUP} /root`);
+      await untilRunsWith(CA_PATH);
+      await followRemedy(plane, message);
+      await untilRotated(plane, next);
+    });
+  });
+});

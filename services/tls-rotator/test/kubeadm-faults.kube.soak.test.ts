@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import {
+  CA_PATH,
+  followRemedy,
+  type KubeadmPlane,
+  LIMIT,
+  readOn,
+  reportDowntime,
+  startKubeadmPlane,
+  untilLoginsWork,
+  untilRotated,
+  untilStopped,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  let node: KubeadmNode;
+  before(async () => {
+    plane = await startKubeadmPlane();
+    [node] = plane.kube.nodes;
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  test('a stopped kubelet stops the rollout with a true message, whose remedy resumes it', async (t) => {
+    // The kubelet gives the API server 30 seconds to exit.
+    await plane.cluster.change('common', { apiServerOIDC: { restart: { stopTimeoutSeconds: 45 } } });
+    const [running, next] = [await node.sh('pgrep -x kube-apiserver'), plane.newMaterial('second')];
+    await node.sh('systemctl stop kubelet');
+    const message = await reportDowntime(t, plane, async () => {
+      await plane.setSource(next);
+      return await untilStopped(plane);
+    });
+    assert.match(message, /^cp-1: stop: .*The old CA was restored.*systemctl status kubelet/u);
+    assert.equal(await readOn(node, CA_PATH), plane.first['ca.crt']);
+    assert.equal(await node.sh('pgrep -x kube-apiserver'), running);
+    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    await untilLoginsWork(plane);
+
+    await reportDowntime(t, plane, async () => {
+      await node.sh('systemctl start kubelet');
+      await followRemedy(plane, message);
+      await untilRotated(plane, next);
+    });
+  });
+
+  test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
+    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
+    const [trusted, next] = [await readOn(node, CA_PATH), plane.newMaterial('third')];
+    await node.sh('mv /etc/kubernetes/pki/sa.pub /root');
+    await reportDowntime(t, plane, async () => {
+      await plane.setSource(next);
+      const findReport = () => node.sh(`grep -h 'rollout stopped' /var/log/pods/*/tls-rotator/*.log | grep 'even with'`);
+      const report = await waitFor('the log line', findReport, { ...LIMIT, everyMs: 5000 });
+      assert.match(report, /even with the old CA.*The old CA was restored.*\/var\/log\/pods/u);
+      assert.equal(await readOn(node, CA_PATH), trusted);
+      assert.match(await plane.tls('status'), /may be out of date.*exit 8/su);
+
+      await node.sh('mv /root/sa.pub /etc/kubernetes/pki');
+      const message = await untilStopped(plane);
+      assert.match(message, /^cp-1: start: .*The old CA was restored/u);
+      await followRemedy(plane, message);
+      await untilRotated(plane, next);
+    });
+  });
+});

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import {
+  type KubeadmPlane,
+  MANIFEST,
+  readOn,
+  reportDowntime,
+  startKubeadmPlane,
+  untilRotated,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('a kubeadm node that reloads its authentication configuration', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  let node: KubeadmNode;
+  before(async () => {
+    plane = await startKubeadmPlane({ reload: true });
+    [node] = plane.kube.nodes;
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  test('a reload ends with working logins, and restarts nothing', async (t) => {
+    const [running, manifest] = [await node.sh('pgrep -x kube-apiserver'), await readOn(node, MANIFEST)];
+    const next = plane.newMaterial('second');
+    await reportDowntime(t, plane, async () => {
+      await plane.setSource(next);
+      await untilRotated(plane, next);
+    });
+    assert.equal(await node.sh('pgrep -x kube-apiserver'), running);
+    assert.equal(await readOn(node, MANIFEST), manifest);
+  });
+});

@@ -1,0 +1,63 @@
+// Each test builds on the previous one.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
+import { FATAL_CA } from '../../../test/support/kubeadm/images.ts';
+import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import {
+  CA_PATH,
+  followRemedy,
+  type KubeadmPlane,
+  LIMIT,
+  readOn,
+  reportDowntime,
+  startKubeadmPlane,
+  untilLoginsWork,
+  untilRotated,
+  untilStopped,
+} from './kubeadm-plane.ts';
+
+const skip = await skipWithoutKubeadm();
+
+describe('a CA that crashes the API server of a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
+  let plane: KubeadmPlane;
+  let node: KubeadmNode;
+  before(async () => {
+    plane = await startKubeadmPlane();
+    [node] = plane.kube.nodes;
+  });
+  after(() => plane?.[Symbol.asyncDispose]());
+
+  let message = '';
+
+  async function untilRolledBack(): Promise<void> {
+    await waitFor('the new CA', async () => (await readOn(node, CA_PATH)) !== plane.first['ca.crt'], LIMIT);
+    await waitFor('the old CA', async () => (await readOn(node, CA_PATH)) === plane.first['ca.crt'], LIMIT);
+    message = await untilStopped(plane);
+    assert.match(
+      message,
+      /^cp-1: start: .*keeps crashing\. The old CA was restored, and the API server is ready/u,
+    );
+    const log = /log in (\S+) on the node/u.exec(message)?.[1] ?? assert.fail(message);
+    assert.match(await readOn(node, log), /Error: cannot load/u);
+    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    await untilLoginsWork(plane);
+  }
+
+  test('is rolled back, and the message leads to the cause', async (t) => {
+    await plane.setSource(plane.newMaterial(FATAL_CA));
+    await reportDowntime(t, plane, untilRolledBack);
+  });
+
+  test('is rolled back again after a retry', async (t) => {
+    await followRemedy(plane, message);
+    await reportDowntime(t, plane, untilRolledBack);
+  });
+
+  test('does not hold up the next source', async (t) => {
+    const next = plane.newMaterial('second');
+    await plane.setSource(next);
+    await reportDowntime(t, plane, () => untilRotated(plane, next));
+  });
+});
