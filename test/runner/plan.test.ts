@@ -40,7 +40,7 @@ test('files with simulated hosts run alone, and earlier failures come last', asy
   await using tree = await fixtureTree({
     ...emptyFiles('abc'),
     [name('h')]: "import './deploy/hosts.ts';",
-    [name('i')]: "import './deploy/hosts.ts';",
+    [name('i')]: "import './support/kubeadm/cluster.ts';",
     [RESULTS_FILE]: line('a', { outcome: 'failed' }),
   });
   assert.deepEqual(await batchesOf(tree.root), ['abc', 'h', 'i']);

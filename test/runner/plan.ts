@@ -26,7 +26,7 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const slow = selected.filter((file) => suiteOf(file, suite) !== 'everyday');
   const usersOf = (helper: string) =>
     new Set(slow.filter((file) => modules.loadedBy([file]).includes(helper)));
-  const hostFiles = usersOf('test/deploy/hosts.ts');
+  const hostFiles = usersOf('test/deploy/hosts.ts').union(usersOf('test/support/kubeadm/cluster.ts'));
   const clusterFiles = usersOf('test/faults/cluster/cluster.ts');
   // Without a result, guess by what the file starts. The files in test/ tend to run the whole system.
   const guess = (file: string) => {

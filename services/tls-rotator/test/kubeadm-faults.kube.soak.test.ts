@@ -55,7 +55,8 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
     await node.sh('mv /etc/kubernetes/pki/sa.pub /root');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
-      const findReport = () => node.sh(`grep -h 'rollout stopped' /var/log/pods/*/tls-rotator/*.log | grep 'even with'`);
+      const findReport = () =>
+        node.sh(`grep -h 'rollout stopped' /var/log/pods/*/tls-rotator/*.log | grep 'even with'`);
       const report = await waitFor('the log line', findReport, { ...LIMIT, everyMs: 5000 });
       assert.match(report, /even with the old CA.*The old CA was restored.*\/var\/log\/pods/u);
       assert.equal(await readOn(node, CA_PATH), trusted);

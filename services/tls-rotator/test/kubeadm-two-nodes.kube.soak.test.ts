@@ -57,7 +57,10 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
   test('a CA that crashes the first API server never reaches the second', async (t) => {
     const interrupted = await keepLoggingIn(t, async () => {
       await plane.setSource(plane.newMaterial(FATAL_CA));
-      assert.match(await untilStopped(plane), /^cp-1: start: .*The old CA was restored, and the API server is ready/u);
+      assert.match(
+        await untilStopped(plane),
+        /^cp-1: start: .*The old CA was restored, and the API server is ready/u,
+      );
     });
     assert.deepEqual(interrupted, ['cp-1']);
     await untilLoginsWork(plane);
