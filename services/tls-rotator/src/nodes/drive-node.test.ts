@@ -106,17 +106,22 @@ describe('work on a node', () => {
       journal: { ...JOURNAL, phase: 'back', failure, attempt: 'first', annotated: true },
     });
     const stop = new AbortController();
+    const said = new Set<string>();
     const returning = job(
       () => {
         looks += 1;
         if (looks === 3) stop.abort();
         return back;
       },
-      { isOutdated: () => true, stop: stop.signal },
+      { isOutdated: () => true, stop: stop.signal, onPhase: async (_, message) => void said.add(message) },
     );
     const end = await driveNode(returning.job);
     assert.match(end.end === 'waiting' ? end.message : '', /tls-rotator is stopping/u);
     assert.equal(looks, 3);
+    assert.match(
+      [...said].join(),
+      /^start: x\. The old CA is being restored\. .* see its log in \/var\/log/u,
+    );
   });
 
   test('continues while the manifest is parked, but only until the node would have restored it', async () => {

@@ -12,7 +12,7 @@ import {
   type NodePlan,
   nextAction,
 } from '../rules/node-machine.ts';
-import { withState } from '../rules/node-messages.ts';
+import { rollingBack, withState } from '../rules/node-messages.ts';
 import type { OidcSpec } from '../spec.ts';
 import type { NodePhase } from '../status.ts';
 import type { Access, NodeSession } from './session.ts';
@@ -187,7 +187,7 @@ function messageOf(action: Action, journal: Journal | undefined): string {
   if (action.do === 'finish') return action.failure ? `${action.failure.step}: ${action.failure.output}` : '';
   if (action.do === 'wait' && action.phase === 'Waiting') return action.reason;
   const { failure } = (action.do === 'roll-back' ? action.journal : journal) ?? {};
-  if (failure !== undefined) return `${failure.step}: ${failure.output}. The old CA is being restored`;
+  if (failure !== undefined) return rollingBack(failure);
   return action.do === 'wait' ? action.reason : '';
 }
 

@@ -8,12 +8,14 @@ export const NO_PROOF =
 export const NO_MANIFEST =
   'the manifest of kube-apiserver is neither in its folder nor parked. Put it back, or correct restart.manifestPath';
 
+const CONTAINER_LOGS = '/var/log/pods/*/kube-apiserver';
+
 /** @returns undefined if no other file defines the API server's pod */
 export function describeRivals({ rivals = [] }: NodeFacts): string | undefined {
   if (rivals.length === 0) return undefined;
   const more = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
   const [defines, it] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
-  return `${rivals.slice(0, 3).join(', ')}${more} ${defines} the same pod as the manifest, so the kubelet may run ${it} instead. Move ${it} out of that folder`;
+  return `${rivals.slice(0, 3).join(', ')}${more} ${defines} the same pod as the manifest, so the kubelet may run ${it} instead. Move ${it} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
 }
 
 /** Adds the state that the node was left in to the description of a problem. */
@@ -22,6 +24,16 @@ export function withState(problem: string, facts: NodeFacts): string {
   const parked = 'The manifest is still parked in colonnade-tls, next to its own folder';
   const ca = journal === undefined ? 'The CA on the node was not changed' : describeCa(facts, journal);
   return sentences(problem, ca, manifest.where === 'parked' ? parked : undefined);
+}
+
+/** Describes a rollback in progress. While the only API server is down, this reaches nothing but the log. */
+export function rollingBack({ step, output }: Failure): string {
+  const advice = `If the API server stays down, see its log in ${CONTAINER_LOGS} on the node`;
+  return sentences(
+    `${step}: ${output}`,
+    'The old CA is being restored',
+    step === 'start' ? advice : undefined,
+  );
 }
 
 /** Describes a rollback that ended with a ready API server. */
@@ -37,7 +49,7 @@ export function rollbackFailed(facts: NodeFacts, journal: Journal, { step, outpu
   const before = first === undefined ? '' : `; before that: ${first.step}: ${first.output}`;
   const problem = `${output}, even with the old CA${before}`;
   // The name of the current log changes with every crash, and each new message would cause an Event.
-  const logs = facts.logs?.length ? '/var/log/pods/*/kube-apiserver' : undefined;
+  const logs = facts.logs?.length ? CONTAINER_LOGS : undefined;
   return { step, output: sentences(problem, describeCa(facts, journal), whereToLook(step, logs)) };
 }
 
