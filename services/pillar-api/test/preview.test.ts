@@ -220,6 +220,37 @@ describe("a preview's request to a merger", () => {
     assert.deepEqual(collections, ['free', 'listed']);
   });
 
+  test('joining a collection with a broken reference gets a warning, and is still allowed', async () => {
+    await sendPlain(world.admin, 'POST', '/collections', { id: 'broken', name: 'broken' });
+    const pillar = { tgt_type: 'collection', tgt_id: 'broken', name: 'x', outline: { '!ref': 'nowhere:y' } };
+    assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
+    const body = { collections: ['broken'] };
+    const warnings = await warningsAbout({ minion_id: 'other', ...body, with_rules: true });
+    assert.match(String(warnings), /^this would break references: x for m1\/other: /u);
+    const written = await sendPlain(world.admin, 'PUT', '/masters/m1/minions/other', body, {
+      'if-match': '*',
+    });
+    assert.equal(written.status, 200);
+  });
+
+  test('a change that hides a mapping from the minion gets a warning', async () => {
+    const below = { tgt_type: 'collection', tgt_id: 'web', name: 'sshd', value: { port: 22 } };
+    assert.equal((await sendPlain(world.admin, 'POST', '/pillars', below)).status, 201);
+    const change = { op: 'set', tgt_type: 'collection', collection_id: 'shop', name: 'sshd' };
+    const told = (value: object) => warningsAbout({ minion_id: 'shop-1', changes: [{ ...change, value }] });
+    assert.match(String(await told({ root: false })), /^sshd is not deep-merged, .* hides sshd:port/u);
+    assert.equal(await told({ port: 23 }), undefined);
+  });
+
+  test("a rule's preview names the protection that would hold it", async () => {
+    const rule = { field: 'minion_id', op: 'eq', value: 'shop-1' };
+    for (const url of ['/collections/held/rule', '/collections/free/rule']) {
+      const { warnings } = plain(await sendPlain(world.admin, 'POST', `${url}/preview`, { rule }));
+      assert.deepEqual(warnings, ['the protection prod holds this change, so it needs approval']);
+      assert.equal((await sendPlain(world.admin, 'PUT', url, rule, { 'if-match': '*' })).status, 409);
+    }
+  });
+
   test('scoped roles cannot preview a whole pillar', async () => {
     const scoped = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
     const body = { master: 'm1', minion_id: 'web-1' };

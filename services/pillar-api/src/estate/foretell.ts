@@ -9,8 +9,8 @@ const UNFINISHED = 'the checks did not finish, so saving this may still be refus
 type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches'>;
 
 /**
- * Returns what the pipeline would say about a change: why it would refuse or hold it, and its warnings. It ignores the
- * caller's rights, because someone else may make the change, so the caller must be allowed to read the whole estate.
+ * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. It ignores
+ * the caller's rights, because someone else may make the change, so the caller must be able to read the whole estate.
  */
 export async function foretell(
   estate: Pick<Estate, 'preview'>,
@@ -49,7 +49,7 @@ export async function foretellOutcome(
       onRecords,
     });
     const warnings = [
-      ...outcome.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => refusal(detail)),
+      ...outcome.faults.map(({ isRefused, detail }) => (isRefused ? refusal(detail) : detail)),
       ...outcome.held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
       ...outcome.warnings.map(({ detail }) => detail),
     ];

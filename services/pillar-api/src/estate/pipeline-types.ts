@@ -89,7 +89,7 @@ export type Change = Write & {
   proposal?: { passes?: readonly Pass[]; ending?: Write } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
-  /** Makes a preview test the rules against every minion, even if none of them changes. */
+  /** Makes a preview test the rules against every minion, even if none of them changes, and predict what holds it. */
   showsMatches?: boolean;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
   onRecords?(outcome: Outcome): void;

@@ -55,7 +55,7 @@ export function createEstate(given: Parts): Estate {
     const tried = change.proposal && (await findHeld(change, checked));
     const outcome = await checkMinions(parts, change, checked);
     if (tried !== undefined) return { ...outcome, held: tried };
-    if (!change.showsEffects) return outcome;
+    if (!change.showsEffects && !change.showsMatches) return outcome;
     const { held, faults } = await predictHolds(store, withRuled(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
