@@ -195,3 +195,17 @@ test("a collection's rename names the scopes that it changes, but only to those 
   assert.deepEqual(await rename(admin, 'linux', 'unix'), []);
   assert.deepEqual(await rename(admin, 'ruled', 'chosen'), []);
 });
+
+test('a plan names a moved entry whose destination is mistyped', async () => {
+  const secret = { '!secret': 'from the vendor' };
+  await ok(admin, 'POST /pillars', { ...inCollection('db'), name: 'old_key', outline: secret });
+  const [pulled, ...stored] = await upload(admin, '/estate-files');
+  const records = stored.map((one) => (one.name === 'old_key' ? { ...one, name: 'vendor' } : one));
+  const planMove = async (name: string) => {
+    const moved = [{ from: 'collection db old_key', to: `collection db ${name}` }];
+    const head = { kind: 'head', records: records.length, seen: pulled?.seen, moved };
+    return JSON.stringify(await upload(admin, '/estate-files/plan', [head, ...records]));
+  };
+  assert.match(await planMove('vendr'), /to collection db vendr does nothing, because the files/u);
+  assert.doesNotMatch(await planMove('vendor'), /does nothing/u);
+});

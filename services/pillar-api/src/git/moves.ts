@@ -63,7 +63,14 @@ function isActive(
   entry: Entry,
   { from, to }: Sides,
 ): boolean {
-  if (to.isStored || !to.isFiled) return false;
+  if (to.isStored) return false;
+  if (!to.isFiled) {
+    if (from.isStored && !from.isFiled)
+      notes.push(
+        `The moved entry from ${entry.text} does nothing, because the files have nothing to move it to. Check the spelling of its destination in estate.yaml.`,
+      );
+    return false;
+  }
   if (!from.isStored) {
     notes.push(
       `The moved entry from ${entry.text} does nothing, because nothing is stored at its source. If the move is done, you can remove the entry.`,

@@ -28,7 +28,7 @@ type File = FileOf<'pillar'>;
 export type PillarAsk = { file: File; place: PillarPlace; found: PillarRecord | undefined };
 
 const NEW_SECRET =
-  'To add a secret, use !generate, or propose it with "colonnade pillar set --secret --propose" and copy the !sealed line that it prints';
+  'To add a secret, use !generate, or propose it with "colonnade pillar set --secret --for-git" and copy the !sealed line that it prints';
 
 /**
  * Finds the origin of each of a pillar's secrets. A new recipe has none.
