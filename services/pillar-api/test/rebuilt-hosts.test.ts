@@ -163,6 +163,7 @@ describe('a generated value does not come back after its minion was deleted', ()
     const answer = await world.admin.stream('POST', '/import?replace_secrets=true', { body, headers });
     const { warnings } = (await answer.json()) as { warnings: Row[] };
     assert.equal(warnings.filter(({ detail }) => /its minion was deleted/u.test(`${detail}`)).length, 2);
+    assert.ok(warnings.some(({ detail }) => `${detail}`.startsWith(`${name} is not imported`)));
     await assertRenewed(await findOwn('login'), stolen);
     assert.equal(String(await reveal(await findOwn(name))), newKey);
   });

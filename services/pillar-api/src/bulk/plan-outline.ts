@@ -69,8 +69,11 @@ export async function planOutlineRecord(
   const exported = enc === undefined ? undefined : joinOutline(enc, { value: sent, hidden, generated });
   const asExported = { ...context, pid: found?.pid, value: exported ?? null };
   const outlived = await findOutlived(store, asExported, found ? [found] : []);
+  if (generated && outlived.length > 0) {
+    const warning = `${asked.name} is not imported, because its minion was deleted after this value was generated`;
+    return { value: null, isSecret: true, details: { warnings: [warning] } };
+  }
   const warned = outlived.length > 0 && { warnings: outlived.map((one) => warnOfOutlived(asked.name, one)) };
-  if (generated && warned) return { value: null, isSecret: true, details: warned };
 
   const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : forgetValues(sent, outlived));
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
