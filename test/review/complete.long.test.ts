@@ -13,9 +13,12 @@ import { fc } from '../support/property.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 
-type Step =
+type Edit =
   | { host: string; collections: string[] }
   | { scope: string; name: string; shape: keyof typeof SHAPES };
+/** Files can't rename, move or delete a minion, so these steps have no Markdown review. */
+type Departure = { leaves: keyof typeof DEPARTURES; collections: string[] };
+type Step = Edit | Departure;
 /** A minion's merged pillars as text, by name. */
 type Pillars = Map<string, string>;
 /** The rows of each section, by its title. */
@@ -32,6 +35,18 @@ const SHAPES = {
   huge: (word: string) => `{${Array.from({ length: 1100 }, (_, i) => `k${i}: ${word}`).join(', ')}}`,
   deleted: () => undefined,
 };
+/** The last arguments of each command, and the master and ID under which `m/till-1` asks afterward. */
+const DEPARTURES = {
+  rename: { words: ['kiosk-1', '--yes'], master: 'm', id: 'kiosk-1' },
+  move: { words: ['n'], master: 'n', id: 'till-1' },
+  delete: { words: ['--yes'], master: 'm', id: 'till-1' },
+};
+const OF_TILLS = {
+  all: [
+    { field: 'master', op: 'eq', value: 'm' },
+    { field: 'minion_id', op: 'glob', pattern: 'till-*' },
+  ],
+};
 const HOSTS = ['shop-1', 'shop-2', 'shop-3'];
 const scope = fc.constantFrom('base', 'prod', 'tools', 'cache');
 const generated = fc.oneof(
@@ -45,8 +60,16 @@ const generated = fc.oneof(
     shape: fc.constantFrom('text', 'mapping', 'reference', 'grain', 'deleted'),
   }),
   fc.record({ scope, name: fc.constant('redis'), shape: fc.constantFrom('text', 'deleted') }),
+  {
+    arbitrary: fc.record({
+      leaves: fc.constantFrom('rename', 'move', 'delete'),
+      collections: fc.subarray(['tools', 'cache']).map((others) => ['prod', ...others]),
+    }),
+    // A departure takes three proposals, and `FIRST` already has one of each kind.
+    weight: isSoakTest ? 1 : 0,
+  },
 );
-/** Every run includes an outage, and a new host whose pillar lacks a grain. */
+/** Every run includes an outage, a new host whose pillar lacks a grain, and each kind of departure. */
 const FIRST: Step[] = [
   { scope: 'cache', name: 'redis', shape: 'text' },
   { scope: 'prod', name: 'sessions', shape: 'reference' },
@@ -54,6 +77,9 @@ const FIRST: Step[] = [
   { scope: 'tools', name: 'sudoers', shape: 'grain' },
   { host: 'shop-3', collections: ['prod', 'tools'] },
   { scope: 'tools', name: 'sudoers', shape: 'grain' },
+  { leaves: 'rename', collections: ['prod', 'cache'] },
+  { leaves: 'move', collections: ['prod', 'cache'] },
+  { leaves: 'delete', collections: ['prod', 'cache'] },
 ];
 /** These overflow the list of effects. They come last, because they would slow down every later step. */
 const LAST: Step[] = [
@@ -79,16 +105,18 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     assert.ok(codes.includes(code ?? -1), `${words.join(' ').slice(0, 200)}: ${code}\n${stdout}${stderr}`);
     return stdout;
   };
-  const merge = async (id: string): Promise<Pillars> => {
-    const { value } = await world.api.call('GET', `/explain?master=m&minion_id=${id}`);
+  const merge = async (id: string, master = 'm'): Promise<Pillars> => {
+    const { value } = await world.api.call('GET', `/explain?master=${master}&minion_id=${id}`);
     const { keys } = toPlain(value ?? null) as { keys: { name: string; value: unknown; fields: unknown }[] };
     return new Map(keys.map((key) => [key.name, JSON.stringify(key.fields ?? key.value)]));
   };
 
   const write = writeEstate(world.api);
   const members = new Map(HOSTS.slice(0, 2).map((host) => [host, ['prod', 'cache']]));
-  await world.addMaster('m');
-  for (const id of ['prod', 'tools', 'cache', 'bulk']) await write.collection(id);
+  for (const id of ['m', 'n']) await world.addMaster(id);
+  for (const id of ['prod', 'tools', 'cache', 'bulk', 'tills']) await write.collection(id);
+  await world.api.call('PUT', '/collections/tills/rule', fromPlain(OF_TILLS), { 'if-match': '*' });
+  await write.pillar({ tgt_type: 'collection', collection_id: 'tills' }, 'drawer', 'w1000w');
   for (const [host, collections] of [...members, ['spare', []] as const])
     await write.minion('m', host, [...collections]);
   await world.api.call('PUT', '/review', fromPlain({ enabled: true }));
@@ -97,8 +125,44 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   await tab.signIn(lead, 'proposals');
   await tab.sees('No proposals yet');
 
+  const propose = async (command: string[]): Promise<string> =>
+    JSON.parse(await run([...command, '--propose', '--reason', 'Testing', '--json'], [9])).id;
+  const readReviews = async (id: string) => ({
+    CLI: readText(await run(['proposal', 'get', id], [0], lead)),
+    console: await readConsole(tab, id),
+  });
+  const approve = (id: string) => run(['proposal', 'approve', id, '--apply', '--yes'], [0], lead);
+
+  async function checkDeparture({ leaves, collections }: Departure): Promise<void> {
+    const { words, master, id } = DEPARTURES[leaves];
+    const joins = collections.flatMap((one) => ['--collection', one]);
+    await approve(await propose(['minion', 'set', 'm', 'till-1', ...joins]));
+    const before = await merge('till-1');
+    const proposal = await propose(['minion', leaves, 'm', 'till-1', ...words]);
+    const reviews = await readReviews(proposal);
+    await approve(proposal);
+    if (leaves === 'delete') {
+      const headers = { 'if-none-match': '*', 'colonnade-reason': 'It asks again' };
+      await world.api.call('PUT', '/masters/m/minions/till-1', fromPlain({ collections: [] }), headers);
+    }
+    const after = await merge(id, master);
+    for (const [medium, review] of Object.entries(reviews)) {
+      const where = `${medium}, ${leaves} with ${collections}`;
+      assertComplete(review, 'till-1', before, after, where);
+      const rows = [...review].flatMap(([title, some]) => (title.startsWith('Effects on') ? some : []));
+      for (const name of rows.map(nameOf).filter((one) => before.has(one)))
+        assert.notEqual(before.get(name), after.get(name), `${where}: ${name} is listed, but stays the same`);
+    }
+    const removal = await propose(['minion', 'delete', master, id, '--yes']);
+    await (leaves === 'delete' ? run(['proposal', 'apply', removal]) : approve(removal));
+  }
+
   const seen = new Set<string>();
   for (const [i, step] of [...FIRST, ...fc.sample(generated, isSoakTest ? 200 : 10), ...LAST].entries()) {
+    if ('leaves' in step) {
+      await checkDeparture(step);
+      continue;
+    }
     const folder = path.join(dir.path, String(i));
     await run(['pull', folder]);
     const command = editFiles(folder, step, `w${i}w`);
@@ -109,21 +173,15 @@ test('the CLI, Markdown and the console show or count all that a protected minio
       /not all shown(?! \(\d+ pillar)/u,
       'a plan counts the pillars that it omits',
     );
-    const { id } = JSON.parse(await run([...command, '--propose', '--reason', `Step ${i}`, '--json'], [9]));
-    const reviews = {
-      CLI: readText(await run(['proposal', 'get', id], [0], lead)),
-      Markdown: readMarkdown(markdown),
-      console: await readConsole(tab, id),
-    };
+    const id = await propose(command);
+    const reviews = { ...(await readReviews(id)), Markdown: readMarkdown(markdown) };
 
     const had = new Map(members);
     const before = new Map<string, Pillars>();
     // A new host is compared with one that is in no collection.
     for (const host of HOSTS) before.set(host, await merge(had.has(host) ? host : 'spare'));
     const isHeld = [...reviews.console.values()].flat().some((row) => row.includes('The protection prod'));
-    await (isHeld
-      ? run(['proposal', 'approve', id, '--apply', '--yes'], [0], lead)
-      : run(['proposal', 'apply', id]));
+    await (isHeld ? approve(id) : run(['proposal', 'apply', id]));
     if ('host' in step) members.set(step.host, step.collections);
 
     for (const [host, collections] of members) {
@@ -143,7 +201,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
 });
 
 /** @returns the command that makes the same change, or undefined if the step changes nothing */
-function editFiles(folder: string, step: Step, word: string): string[] | undefined {
+function editFiles(folder: string, step: Edit, word: string): string[] | undefined {
   const name =
     'host' in step ? `minions/m/${step.host}` : step.scope === 'base' ? 'base' : `collections/${step.scope}`;
   const file = path.join(folder, `${name}.yaml`);
@@ -184,9 +242,7 @@ function assertComplete(
   const all = rowsOf(/./u).join('\n');
   const message = (what: string) => `${where}\n${what}\n${all.slice(0, 3000)}`;
   const lists = (title: RegExp, name: string) =>
-    rowsOf(title).some(
-      (row) => row.split(/[:\s]/u)[0] === name && (row.includes(`m/${host}`) || row.includes('all 4')),
-    );
+    rowsOf(title).some((row) => nameOf(row) === name && (row.includes(`m/${host}`) || row.includes('all 4')));
   const wordsOf = (text = '') => new Set(text.match(/w\d+w/gu));
   const faultsOf = (text = '') => text.includes('"fault"');
   const kinds: string[] = [];
@@ -211,6 +267,10 @@ function assertComplete(
   const counted = [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
   assert.ok(missing.filter((name) => !named.has(name)).length <= counted, message(`${missing} left out`));
   return missing.length > 0 ? [...kinds, 'cut'] : kinds;
+}
+
+function nameOf(row: string): string {
+  return row.split(/[:\s]/u)[0] ?? '';
 }
 
 /** Splits text into rows without their signs. A row includes the lines of its diff. */

@@ -93,14 +93,14 @@ function isBroken(value: unknown): boolean {
 export const keyOf = ({ master, id }: Minion) => `${master}/${id}`;
 
 /**
- * Returns each minion's merged pillar before and after a change. A moved minion counts as new, and deleted minions are
- * omitted.
+ * Returns each minion's merged pillar before and after a change. A moved minion keeps its earlier key, and deleted
+ * minions are omitted.
  */
 function mergeAll(before: State, after: State) {
+  const gone = before.minions.find((one) => !after.minions.map(keyOf).includes(keyOf(one)));
   return after.minions.map((minion) => {
-    const key = keyOf(minion);
-    const former = before.minions.find((one) => keyOf(one) === key);
-    return { key, had: merge(before, former), has: merge(after, minion) };
+    const former = before.minions.find((one) => keyOf(one) === keyOf(minion)) ?? gone;
+    return { key: keyOf(former ?? minion), had: merge(before, former), has: merge(after, minion) };
   });
 }
 

@@ -24,6 +24,7 @@ import { readRule } from '../minions/membership/rule.ts';
 import { keyOf } from '../minions/reach.ts';
 import { withRuled } from '../pipeline/evaluate.ts';
 import { movesMinions } from '../pipeline/records.ts';
+import { withDeparture } from './departure.ts';
 import { findGains } from './gains.ts';
 import { createSecretIds } from './secret-ids.ts';
 
@@ -108,10 +109,13 @@ export async function previewFacts(
   const existed = (key: string, tick: number) => tick <= since || older.has(key) || written.has(key);
   const [first, whole] = [changed.result(existed), entering.result(existed)];
   const gained = [...(gains?.contents ?? []), ...linesOf(gains?.minions ?? [], existed)];
+  const shown =
+    outcome.effects &&
+    (await withDeparture(store, references, records, withFirst(first.shown, outcome.effects)));
   const facts = {
     hash: hash('sha256', first.hash + whole.hash + gained.join('\n')),
-    notes: gains?.notes ?? [],
-    effects: outcome.effects && withFirst(first.shown, outcome.effects),
+    notes: [...(shown?.notes ?? []), ...(gains?.notes ?? [])],
+    effects: shown?.effects,
     newlyProtected: whole.shown.affected > 0 ? whole.shown : undefined,
     morePaths: [...first.omitted.union(whole.omitted)].slice(0, LIMITS.proposalPaths),
     pathCount: first.paths.union(whole.paths).size,

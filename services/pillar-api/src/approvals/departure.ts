@@ -1,0 +1,87 @@
+// A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
+// Checks and approvals rely on that comparison. This one is only shown.
+import { type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
+import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
+import { findEffects } from '../effects/effects.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Estate } from '../estate/estate.ts';
+import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { findRuled } from '../minions/membership/settle.ts';
+import { keyOf } from '../minions/reach.ts';
+
+type Store = Estate['store'];
+
+/**
+ * Shows what the host of a renamed, moved or deleted minion gains and loses, under its current name.
+ * @param effects the effects that the pipeline found
+ * @returns the same effects if no minion departs
+ * @throws ColonnadeError as for `findEffects`
+ */
+export async function withDeparture(
+  store: Store,
+  references: ReferenceCache,
+  records: readonly RecordChange[],
+  effects: Effects,
+): Promise<{ effects: Effects; notes: string[] }> {
+  const minions = ofKind(records, 'minion');
+  const gone = minions.find(({ after }) => after === undefined)?.before;
+  if (gone === undefined) return { effects, notes: [] };
+  const { before: replaced, after: successor } = minions.find(({ after }) => after !== undefined) ?? {};
+  const { mutations, notes } = await (successor ? asMoved(store, gone, successor) : asDeleted(store, gone));
+  const ofHost = await findEffects(store, references, mutations, {
+    among: [minionEnv(gone.id, gone.master)],
+  });
+  // A minion that already has the new name may be another host, so its rows stay.
+  const shown = replaced === undefined ? ofHost : joinEffects(effects, ofHost);
+  return { effects: { ...shown, ...(effects.misfits && { misfits: effects.misfits }) }, notes };
+}
+
+/** Mutations that would have the same result without changing the minion's name. They are never written. */
+type InPlace = { mutations: Mutation[]; notes: string[] };
+
+async function asMoved(store: Store, gone: MinionRecord, successor: MinionRecord): Promise<InPlace> {
+  const { master, id } = gone;
+  const mutations = [placed(gone, namedCollections(successor), successor.byRule ?? [])];
+  const destination = await store.getMaster(successor.master);
+  if (destination)
+    mutations.push({ kind: 'master.put', expect: undefined, record: { ...destination, id: master } });
+  const inventory = await store.getInventory(successor.master, successor.id);
+  if (inventory)
+    mutations.push({
+      kind: 'inventory.put',
+      expect: undefined,
+      record: { master, id, facts: inventory.facts },
+    });
+  const note = `The effects on ${keyOf(gone)} compare its current pillar with the one that it will get as ${keyOf(successor)}.`;
+  return { mutations, notes: [note] };
+}
+
+async function asDeleted(store: Store, gone: MinionRecord): Promise<InPlace> {
+  const { master, id } = gone;
+  if ((await store.getMaster(master))?.onUnknownMinion === 'refuse') {
+    const note = `${master} refuses unregistered minions, so ${keyOf(gone)} also loses all the pillars that the effects do not list.`;
+    return { mutations: [placed(gone, [], [])], notes: [note] };
+  }
+  const note = `If ${keyOf(gone)} asks for its pillar again, it is registered as a new minion without an inventory. The effects compare its current pillar with that one.`;
+  const byRule = await findRuled(store, { master, id, facts: undefined });
+  return { mutations: [placed(gone, [], byRule)], notes: [note] };
+}
+
+function placed(
+  { master, id, registeredBy }: MinionRecord,
+  collections: readonly string[],
+  byRule: readonly string[],
+): Mutation {
+  return { kind: 'minion.put', expect: undefined, record: { master, id, collections, registeredBy }, byRule };
+}
+
+function joinEffects(first: Effects, second: Effects): Effects {
+  const changes = [...first.changes, ...second.changes];
+  const broken = [...first.broken, ...second.broken];
+  return {
+    affected: first.affected + second.affected,
+    changes: changes.slice(0, LIMITS.diffChanges),
+    broken: broken.slice(0, LIMITS.diffChanges),
+    more: first.more || second.more || Math.max(changes.length, broken.length) > LIMITS.diffChanges,
+  };
+}
