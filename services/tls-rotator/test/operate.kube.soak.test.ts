@@ -317,7 +317,8 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
     await cluster.until('left', 'Ready', 'True Rotated');
     await rotator[Symbol.asyncDispose]();
-    await shell(release + uninstall);
+    // No pillar-api runs here, so only the cluster's steps apply.
+    await shell(release + uninstall.replaceAll(/^colonnade .*$/gmu, ''));
     assert.doesNotMatch(
       await shell(
         'kubectl get -A -o name crd,deploy,sa,lease,role,rolebinding,clusterrole,clusterrolebinding',
