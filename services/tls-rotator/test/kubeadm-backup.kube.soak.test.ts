@@ -52,7 +52,7 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
     await untilLoginsWork(plane);
 
     await reportDowntime(t, plane, async () => {
-      await node.sh(`mv ${BACKUP} /root`);
+      await node.sh(`mv ${BACKUP} /etc/kubernetes`);
       await untilRunsWith(CA_PATH);
       await followRemedy(plane, message);
       await untilRotated(plane, next);

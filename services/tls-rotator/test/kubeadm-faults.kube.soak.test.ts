@@ -52,7 +52,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
   test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
     const [trusted, next] = [await readOn(node, CA_PATH), plane.newMaterial('third')];
-    await node.sh('mv /etc/kubernetes/pki/sa.pub /root');
+    await node.sh('mv /etc/kubernetes/pki/sa.pub /etc/kubernetes');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
       const findReport = () =>
@@ -62,7 +62,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
       assert.equal(await readOn(node, CA_PATH), trusted);
       assert.match(await plane.tls('status'), /may be out of date.*exit 8/su);
 
-      await node.sh('mv /root/sa.pub /etc/kubernetes/pki');
+      await node.sh('mv /etc/kubernetes/sa.pub /etc/kubernetes/pki');
       const message = await untilStopped(plane);
       assert.match(message, /^cp-1: start: .*The old CA was restored/u);
       await followRemedy(plane, message);

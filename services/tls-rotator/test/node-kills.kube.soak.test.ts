@@ -53,9 +53,12 @@ describe('a rotator whose process is killed', {
   const served = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
   const pids = () =>
     Promise.all([one, two].map((node) => node.exec('pgrep', '-x', 'kube-apiserver').catch(() => '')));
+  /** Lists each node's working files, except the journal of its last finished work. */
   const journals = () =>
     Promise.all(
-      [one, two].map((node) => node.exec('ls', '-A', '/etc/kubernetes/colonnade-tls').catch(() => '')),
+      [one, two].map((node) =>
+        node.exec('ls', '-A', '--ignore=last-journal', '/etc/kubernetes/colonnade-tls').catch(() => ''),
+      ),
     );
   const steps = async () =>
     (await rotator.log()).flatMap(({ msg, node, step }) => (msg === 'node step' ? [`${node} ${step}`] : []));
