@@ -170,7 +170,7 @@ describe('a control plane of three API servers', {
   test('leaves only the backup and inactive working files on a node', async () => {
     for (const node of nodes()) {
       const left = (await node.exec('ls', '/etc/kubernetes/colonnade-tls')).trim().split('\n');
-      assert.deepEqual(left, ['deadline', 'next-ca', 'previous-ca', 'restore.sh']);
+      assert.deepEqual(left, ['deadline', 'last-journal', 'next-ca', 'previous-ca', 'restore.sh']);
       assert.equal((await node.exec('ls', '-A', '/etc/cron.d')).trim(), '');
       assert.equal((await node.exec('ls', '-A', '/etc/kubernetes/manifests')).trim(), 'kube-apiserver.yaml');
     }
