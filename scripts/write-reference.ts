@@ -1,7 +1,9 @@
 // Writes the pages of docs/reference from the code.
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { REFERENCE_PAGES } from './reference/pages.ts';
 
 for (const [file, render] of Object.entries(REFERENCE_PAGES)) {
-  writeFileSync(new URL(`../${file}`, import.meta.url), render());
+  const page = new URL(`../${file}`, import.meta.url);
+  mkdirSync(new URL('.', page), { recursive: true });
+  writeFileSync(page, render());
 }

@@ -81,7 +81,7 @@ groups:
         annotations:
           summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
           check: rotation
-          runbook: docs/optional/tls-rotation.md#status
+          runbook: docs/automation/tls-rotation.md#status
       - alert: NoTlsRotator
         # tls-rotator is optional, so alert only if it has run before.
         expr: count(last_over_time(colonnade_tls_leader[1d])) unless sum(colonnade_tls_leader) > 0
@@ -374,7 +374,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A generation failed."
-          runbook: docs/optional/generations.md#failures
+          runbook: docs/automation/generations.md#failures
       - alert: ReferencesAreBroken
         expr: max by (about) (colonnade_health_problem{check="references"})
         for: 2m
@@ -450,7 +450,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
-          runbook: docs/optional/tls-rotation.md
+          runbook: docs/automation/tls-rotation.md
       - alert: TlsRotationNeedsYou
         expr: colonnade_tls_condition{type="Degraded"} == 1 unless ignoring (type) colonnade_tls_certificate_urgent_seconds > time()
         labels: { severity: critical }

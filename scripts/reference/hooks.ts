@@ -5,7 +5,7 @@ import { page } from './markdown.ts';
 export function hooksPage(): string {
   return page(
     'Hook events',
-    'Each event has its own folder in `HOOKS_DIR`. See [Hooks](../optional/hooks.md) for the behavior that all events share.',
+    'Each event has its own folder in `HOOKS_DIR`. See [Hooks](../automation/hooks.md) for the behavior that all events share.',
     ...HOOK_EVENT_NAMES.flatMap((name) => [
       `## ${name}`,
       describeEvent(name),

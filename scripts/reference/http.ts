@@ -54,7 +54,7 @@ export function httpPage(): string {
       ['permission', 'roles'],
       PERMISSIONS.map((permission) => [code(permission), rolesWith(permission).join(', ')]),
     ),
-    'Only [workloads](../optional/identities.md) have the permissions `identity:…` and `event:…`.',
+    'Only [workloads](../automation/identities.md) have the permissions `identity:…` and `event:…`.',
     ...sections,
   );
 }

@@ -31,9 +31,9 @@ const ROWS = [
     'security/security',
     'security/access',
     'salt/salt-master',
-    'optional/generations',
-    'optional/rudder',
-    'optional/hooks',
+    'automation/generations',
+    'automation/rudder',
+    'automation/hooks',
     'security/keys',
   ],
   [
@@ -42,10 +42,16 @@ const ROWS = [
     'pillars/minions',
     'reference/http-api',
     'pillars/import-export',
-    'optional/policies',
-    'optional/tasks',
+    'automation/policies',
+    'automation/tasks',
   ],
-  ['pillars/generated', 'optional/identities', 'pillars/schemas', 'operate/monitoring', 'pillars/protection'],
+  [
+    'pillars/generated',
+    'automation/identities',
+    'pillars/schemas',
+    'operate/monitoring',
+    'pillars/protection',
+  ],
 ].map((row) => row.map((name) => `${name}.md`));
 
 const withoutMongod = await skipWithoutMongod();
@@ -67,7 +73,7 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
       await using owned = new AsyncDisposableStack();
       const { reader } = await openSample(owned);
       // The blocks below this heading are hooks, which hooks-docs.long.test.ts runs.
-      const above = (page: string) => (page === 'optional/hooks.md' ? { above: '## Events' } : {});
+      const above = (page: string) => (page === 'automation/hooks.md' ? { above: '## Events' } : {});
       for (const page of pages) await t.test(page, () => followPage(page, { ...reader, ...above(page) }));
     });
   }
@@ -78,7 +84,7 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
     await t.test('salt-box.md', { skip: withoutMongod }, async () => {
       const from = `'${(await startSaltBox(owned)).replace('/?', '/saltbox?')}'`;
       await privateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
-      await followPage('optional/salt-box.md', {
+      await followPage('salt/salt-box.md', {
         ...reader,
         adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', from)),
       });

@@ -1,7 +1,7 @@
 /** A hook, the command that runs it by hand, and what it prints. */
 export type Example = { event: string; name: string; script: string; command: string; says: string };
 
-/** One hook for each event that has no example in docs/optional/hooks.md. */
+/** One hook for each event that has no example in docs/automation/hooks.md. */
 export const MORE_EXAMPLES: readonly Example[] = [
   {
     event: 'node-inventory-received-pending',

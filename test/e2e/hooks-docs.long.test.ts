@@ -13,7 +13,7 @@ import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
 
 /** Parses each section of the page that is named after an event into a script, a command and the expected output. */
 function readExamples(): Example[] {
-  const text = readFileSync(new URL('../../docs/optional/hooks.md', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../docs/automation/hooks.md', import.meta.url), 'utf8');
   const section =
     /^### ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
   return [...text.matchAll(section)].map(
@@ -23,7 +23,7 @@ function readExamples(): Example[] {
   );
 }
 
-describe('the examples in docs/optional/hooks.md', () => {
+describe('the examples in docs/automation/hooks.md', () => {
   const owned = new AsyncDisposableStack();
   const examples = [...readExamples(), ...MORE_EXAMPLES];
   let world: TestStack;

@@ -9,8 +9,8 @@ const fileOf = (path: string) => new URL(`../../${path}`, import.meta.url);
 const textOf = (path: string) => readFileSync(fileOf(path), 'utf8');
 const SECRET = 'correct horse battery staple';
 
-describe('docs/optional/salt-box.md', () => {
-  const page = textOf('docs/optional/salt-box.md').replaceAll(/^ *```.*?^ *```$/gmsu, '');
+describe('docs/salt/salt-box.md', () => {
+  const page = textOf('docs/salt/salt-box.md').replaceAll(/^ *```.*?^ *```$/gmsu, '');
   /** Returns the code spans that match `form`. */
   const named = (form: RegExp) =>
     [...page.matchAll(/`([^`]+)`/gu)].flatMap(([, text = '']) => form.exec(text) ?? []);

@@ -32,7 +32,7 @@ const exchange = stack.exchange ?? assert.fail();
 const { admin, register } = outsideOf(stack);
 const types = [{ type: 'order.placed' }];
 
-const page = await readFile(here('../../docs/optional/events.md'), 'utf8');
+const page = await readFile(here('../../docs/automation/events.md'), 'utf8');
 const codeIn = (language: string) =>
   Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
     '\n',
@@ -47,13 +47,13 @@ async function buildExample(name: string, source?: string): Promise<string> {
   return await buildGo(dir);
 }
 
-test('the commands in docs/optional/events.md print what the page shows', async () => {
+test('the commands in docs/automation/events.md print what the page shows', async () => {
   await using cli = await bundledCli(environmentOf(world));
   await openShell(cli);
-  await followPage('optional/events.md', { cwd: stack.dir, env: cli.env });
+  await followPage('automation/events.md', { cwd: stack.dir, env: cli.env });
 });
 
-test('each program in docs/optional/events.md receives what it published', { skip }, async () => {
+test('each program in docs/automation/events.md receives what it published', { skip }, async () => {
   const imports =
     '"context"; "fmt"; "os"; "time"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
   const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;

@@ -16,7 +16,7 @@ import { outsideOf } from './world.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 
-/** Sets up the shipped configuration as docs/optional/events.md describes, with its files in `dir`. */
+/** Sets up the shipped configuration as docs/automation/events.md describes, with its files in `dir`. */
 async function configureExchange(dir: string) {
   await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
   const ca = authority(dir, await makeAuthority(dir, 'ca'));

@@ -73,7 +73,7 @@ export async function startChannel() {
 }
 
 async function readUser(): Promise<string> {
-  const page = await readFile(path.join(import.meta.dirname, '../../docs/optional/salt-box.md'), 'utf8');
+  const page = await readFile(path.join(import.meta.dirname, '../../docs/salt/salt-box.md'), 'utf8');
   const [line] = /user colonnade on .*/u.exec(page) ?? assert.fail('the manual has no Redis user');
   return line.replace('PASSWORD', PASSWORD);
 }

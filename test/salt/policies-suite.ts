@@ -52,13 +52,13 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
       for (const id of ['web', 'shop']) await estate.collection(id);
       await estate.minion('m1', 'web-1', ['web', 'shop']);
-      await sh(await example('optional/policies.md'));
+      await sh(await example('automation/policies.md'));
       const identity = JSON.stringify({
         token: await enrolMaster(world, 'm1'),
         expires_at: Date.now() / 1000 + 900,
       });
       const { host, port } = world.stack.redis;
-      const [send = '', receive = ''] = (await example('optional/shared-files.md')).split(/^(?=\/)/mu);
+      const [send = '', receive = ''] = (await example('automation/shared-files.md')).split(/^(?=\/)/mu);
       salt = owned.use(
         await startSalt({
           version,
@@ -155,7 +155,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       const content = randomBytes(1000);
       await writeFile(path.join(home, 'web-1.pem'), content);
       await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
-      await followPage('optional/shared-files.md', {
+      await followPage('automation/shared-files.md', {
         cwd: home,
         env: {},
         async adapt(command) {

@@ -40,7 +40,7 @@ type VerifyOptions<K extends VerifyKey = VerifyKey> = {
 };
 
 /**
- * Creates a verifier for workload tokens (see docs/optional/identities.md).
+ * Creates a verifier for workload tokens (see docs/automation/identities.md).
  * @returns a function that throws ColonnadeError `unauthorized`, or `kms_unavailable` if there are no keys
  */
 export function createWorkloadVerifier(options: VerifyOptions): (token: string) => Promise<WorkloadIdentity> {

@@ -6,7 +6,7 @@ import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 /** The hook folders that ship with hook-runner. Each has a disabled example. */
 const SHIPPED = path.join(import.meta.dirname, '..', 'hooks.d');
 const SEE_RULES =
-  "For exit codes and the other rules that hooks follow, see `docs/optional/hooks.md` in Colonnade's manual.";
+  "For exit codes and the other rules that hooks follow, see `docs/automation/hooks.md` in Colonnade's manual.";
 
 /**
  * Creates any missing event folders from the shipped ones, and adds a README. Existing folders are left alone, even if

@@ -183,7 +183,7 @@ async function finish(
   };
 }
 
-/** Performs the setup that docs/optional/tls-rotation.md requires before the first IngressTLS. */
+/** Performs the setup that docs/automation/tls-rotation.md requires before the first IngressTLS. */
 async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Material): Promise<void> {
   for (const name of ['ingress', 'dex', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', first, { type: 'kubernetes.io/tls' });

@@ -1,4 +1,4 @@
-// Installs tls-rotator on kubeadm nodes, following "A first rotation" in docs/optional/tls-rotation.md.
+// Installs tls-rotator on kubeadm nodes, following "A first rotation" in docs/automation/tls-rotation.md.
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { renderProductionNatsConfig } from '@colonnade/bus';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';

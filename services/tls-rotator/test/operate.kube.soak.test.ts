@@ -23,7 +23,7 @@ import {
 
 const LIMIT = { limitMs: 60_000, everyMs: 100 };
 const SPEC = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
-const MANUAL = await readFile(new URL('../../../docs/optional/tls-rotation.md', import.meta.url), 'utf8');
+const MANUAL = await readFile(new URL('../../../docs/automation/tls-rotation.md', import.meta.url), 'utf8');
 
 /** Returns the manual's code blocks that follow a heading. */
 function blocksAfter(heading: string): string[] {

@@ -31,7 +31,7 @@ const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
   Deployment: (n) => `/apis/apps/v1/namespaces/${n}/deployments`,
 };
 
-/** Applies the shipped manifests like `kubectl apply -f`, in the order given in docs/optional/tls-rotation.md. */
+/** Applies the shipped manifests like `kubectl apply -f`, in the order given in docs/automation/tls-rotation.md. */
 export async function applyManifests(call: Call): Promise<void> {
   for (const file of ['namespace.yaml', 'crd.yaml', 'rbac.yaml', 'deployment.yaml']) {
     for (const document of parseAllDocuments(await readFile(new URL(file, MANIFESTS), 'utf8'))) {

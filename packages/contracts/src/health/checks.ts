@@ -47,7 +47,7 @@ export const HEALTH_CHECKS = {
     kind: 'service',
     needs: ['nats'],
     limits: { inboxMissingMs: 30_000 },
-    when: "a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; an inbox has been missing for {inboxMissingMs}; a merger can't use [Salt.Box's Redis](../optional/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+    when: "a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; an inbox has been missing for {inboxMissingMs}; a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
     alert: 'PartDoesNotAnswer',
     summary: '@ is not responding.',
   },
@@ -286,7 +286,7 @@ export const HEALTH_CHECKS = {
     rule: {
       expr: increased('colonnade_generations_total{status="failed"}'),
       severity: 'warning',
-      runbook: 'docs/optional/generations.md#failures',
+      runbook: 'docs/automation/generations.md#failures',
     },
   },
   references: {
@@ -329,7 +329,7 @@ export const HEALTH_CHECKS = {
   salt_box: {
     kind: 'service',
     needs: ['vitals'],
-    when: "[Salt.Box's channel](../optional/salt-box.md#answer-a-saltbox-master) has more subscribers than there are mergers, so minions can get Salt.Box's old pillars",
+    when: "[Salt.Box's channel](../salt/salt-box.md#answer-a-saltbox-master) has more subscribers than there are mergers, so minions can get Salt.Box's old pillars",
     alert: 'SaltBoxStillAnswers',
     summary: 'Something other than pillar-merger is listening on @.',
   },
@@ -379,14 +379,14 @@ export const HEALTH_CHECKS = {
       expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_LEFT_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
       label: 'ingresstls',
       severity: 'warning',
-      runbook: 'docs/optional/tls-rotation.md',
+      runbook: 'docs/automation/tls-rotation.md',
     },
   },
   rotation: {
     kind: 'certificate',
     needs: ['tls-rotator'],
     limits: { unfinishedMs: 3_600_000 },
-    when: 'an IngressTLS is [`Degraded`](../optional/tls-rotation.md#status), or has been unfinished for {unfinishedMs}, which raises `TlsRotationStuck` instead. `health` ignores one that is paused or waiting for its certificate to become valid. If `Degraded` has the reason `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
+    when: 'an IngressTLS is [`Degraded`](../automation/tls-rotation.md#status), or has been unfinished for {unfinishedMs}, which raises `TlsRotationStuck` instead. `health` ignores one that is paused or waiting for its certificate to become valid. If `Degraded` has the reason `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
     alert: 'TlsRotationNeedsYou',
     summary: 'The rotation of @ waits for a person.',
     rule: {

@@ -66,7 +66,7 @@ export const zTaskDetail = zTaskView.extend({
 });
 /**
  * A newly created task. `identity` is its token, or null if one cannot be issued for its creator (see
- * docs/optional/identities.md).
+ * docs/automation/identities.md).
  */
 export const zTaskCreated = zTaskDetail.extend({
   identity: zIdentityToken.nullable(),
