@@ -100,8 +100,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   },
   async 'packages/embedded/src/setting-names.generated.ts'() {
     const { SERVICE_SETTINGS } = await import('./reference/settings.ts');
-    const { 'tls-rotator': _, ...started } = SERVICE_SETTINGS;
-    const lists = Object.entries(started).flatMap(([service, settings]) => [
+    const lists = Object.entries(SERVICE_SETTINGS).flatMap(([service, settings]) => [
       `  '${service}': [`,
       ...Object.values(settings)
         .flatMap(({ env, secret }) => (secret ? [env, `${env}_FILE`] : [env]))

@@ -3,14 +3,23 @@
 // It is stored next to the bundle, so anyone who can write to the cache could already change the code.
 const { accessSync, constants, readFileSync, renameSync, writeFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
-const { dirname } = require('node:path');
+const { basename, dirname } = require('node:path');
 const { Script } = require('node:vm');
+
+/** The first Node.js that can parse the bundles. This file must also parse on earlier ones. */
+const LEAST_MAJOR = 24;
 
 /**
  * @param {string} file an ASCII function expression without `import()`, whose file name changes with its contents
  * @returns what the bundle exports
  */
 module.exports = function warmStart(file) {
+  if (Number.parseInt(process.versions.node, 10) < LEAST_MAJOR) {
+    console.error(
+      `${basename(file).split('.')[0]} needs Node.js ${LEAST_MAJOR} or later, but this is ${process.versions.node}. Install a newer one, or use the one that "colonnade start" puts in ~/.cache/colonnade.`,
+    );
+    process.exit(1);
+  }
   const cache = `${file}.compiled`;
   const cachedData = attempt(() => readFileSync(cache));
   const script = new Script(readFileSync(file, 'latin1'), { filename: file, cachedData });

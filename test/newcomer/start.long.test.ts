@@ -21,6 +21,7 @@ const start = (args: string[] = [], env = {}) => startAsUser(cliProgram(), dir.p
 const ADMIN_TOKEN = '.colonnade/data/secrets/admin-token';
 const PATIENTLY = { limitMs: 60_000, everyMs: 1000 };
 let redisPort: number;
+let addresses: string;
 
 async function untilMasterIsAnswered(): Promise<void> {
   const login = {
@@ -41,6 +42,7 @@ test('an invalid option is named in the error', () => {
     ['--port', '8o'],
     ['--data='],
     ['--audit-policy', 'no such file'],
+    ['--kubeconfig', 'no such file'],
   ]) {
     const { status, stderr } = spawnSync(process.execPath, [cliProgram(), 'start', ...args], {
       cwd: dir.path,
@@ -63,6 +65,8 @@ test('settings reach the services, ignored ones are named, and a new master can 
   redisPort = await freePort();
   await mkdir(at('.colonnade/data'), { recursive: true });
   await writeFile(at('.colonnade/data/redis-port'), String(redisPort));
+  for (const part of ['api', 'nats', 'exchange'])
+    await writeFile(at(`.colonnade/data/${part}-port`), String(await freePort()));
   await using started = await start(['--empty'], settings);
   assert.match(started.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
   assert.equal((await fetch(`${started.url}/metrics`)).status, 200);
@@ -71,6 +75,14 @@ test('settings reach the services, ignored ones are named, and a new master can 
   await started.shell('colonnade master create mine --save mine');
   await started.shell('printf kept | colonnade pillar create pin --base --secret');
   await untilMasterIsAnswered();
+  addresses = await read('.colonnade/data/cli.env');
+  await started.shell(`colonnade service create shop --type order.placed --save shop
+    colonnade subscription set shop 'shop:order.*'
+    colonnade events publish order.placed '{"total": 42}' --key-file shop/key`);
+  assert.match(await started.shell('colonnade events receive --key-file shop/key'), /"total":42/u);
+  assert.match(started.told, /^Running: pillar-api, pillar-merger, crypto-kms, audit-sink, hook-runner\.$/mu);
+  assert.match(started.told, /^Not running: tls-rotator.*--kubeconfig FILE/mu);
+  await assert.rejects(started.shell('colonnade tls status'), { code: 6, stderr: /--kubeconfig FILE/u });
 });
 
 test('after a restart the master still works, no sample is loaded, and a new bootstrap token is an audited admin', async () => {
@@ -79,6 +91,8 @@ test('after a restart the master still works, no sample is loaded, and a new boo
   await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
   await using started = await start();
   assert.equal(started.redisPort, redisPort);
+  assert.equal(await read('.colonnade/data/cli.env'), addresses);
+  assert.match(addresses, /COLONNADE_EXCHANGE_URL='nats:/u);
   assert.match(
     await started.shell('cat .colonnade/data/nats/jetstream/jetstream/*/streams/EVENTS/meta.inf'),
     /"max_bytes":536870912/u,

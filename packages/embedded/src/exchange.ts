@@ -3,24 +3,23 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { renderExchangeAccounts } from '@colonnade/bus';
+import { releasePort } from './lasting-port.ts';
 import { writeSecret } from './secrets.ts';
+import type { HeldPort } from './servers/hold-port.ts';
 import { findNatsServer, startNats } from './servers/index.ts';
 import type { Report } from './servers/tools.ts';
 
 type ExchangeOptions = {
   dir: string;
   report: Report;
-  exchangePort?: number | undefined;
   syncAlways?: boolean;
 };
 
 /**
- * Starts the nats-server for outside services if `exchangePort` is set. The result's `apiEnv` holds the settings for
- * pillar-api.
+ * Starts the nats-server for outside services. The result's `apiEnv` holds the settings for pillar-api.
  * @throws ColonnadeError `unavailable` if the server fails to start
  */
-export async function startExchange({ dir, report, exchangePort, syncAlways = true }: ExchangeOptions) {
-  if (exchangePort === undefined) return undefined;
+export async function startExchange({ dir, report, syncAlways = true }: ExchangeOptions, held: HeldPort) {
   const keyFile = path.join(dir, 'secrets', 'exchange-key');
   if (!existsSync(keyFile)) await writeSecret(keyFile, randomBytes(32).toString('base64url'));
   const accounts = renderExchangeAccounts((await readFile(keyFile, 'utf8')).trimEnd());
@@ -30,7 +29,7 @@ export async function startExchange({ dir, report, exchangePort, syncAlways = tr
     binary,
     dir: path.join(dir, 'exchange'),
     configText,
-    port: exchangePort,
+    port: await releasePort(held),
     report,
   });
   report(`exchange on ${server.url}`);

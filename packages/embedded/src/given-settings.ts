@@ -8,6 +8,7 @@ const OWN = [
   /^STORE_(?!RESTORED$)/u,
   /^KMS_(?:STATE|ROOT_KEY_|OLD_ROOT_KEY_|IDENTITY_ISSUER$)/u,
   /^(?:BOOTSTRAP_TOKEN_FILE|CONSOLE_CODE_FILE|AUDIT_LOG_PATH|AUDIT_LOG_COPY|HOOKS_DIR|HOOKS_STATE_DIR|HOOKS_HISTORY_COPY|HOOKS_FAILOVER)$/u,
+  /^(?:KUBECONFIG_FILE|SPOOL_DIR)$/u,
 ];
 
 /** Variables that Node.js itself reads. */
@@ -24,7 +25,9 @@ export function givenSettings(
 ): Record<string, string> {
   const forHooks =
     service === 'hook-runner' ? (env.HOOKS_ENV ?? '').split(',').map((name) => name.trim()) : [];
-  const names = [...SETTING_NAMES[service], ...OF_NODE, ...forHooks].filter(
+  // A kubeconfig may run a credential plugin, which looks for its login in the home folder.
+  const forPlugins = service === 'tls-rotator' ? ['HOME'] : [];
+  const names = [...SETTING_NAMES[service], ...OF_NODE, ...forHooks, ...forPlugins].filter(
     (name) => !isOwn(name) && env[name],
   );
   return Object.fromEntries(names.map((name) => [name, String(env[name])]));

@@ -5,8 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
 import { startExchange } from './exchange.ts';
-import { holdLastingPort } from './lasting-port.ts';
+import { holdLastingPorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
+import type { HeldPort } from './servers/hold-port.ts';
 import {
   findNatsServer,
   findRedisServer,
@@ -26,10 +27,12 @@ export type StackOptions = {
   /** Receives a progress message for each step. */
   report: Report;
   mergers?: number;
-  /** The HTTP port of pillar-api, or 0 for any free port. */
+  /** The HTTP port of pillar-api, or 0 for the previous port or any free one. */
   httpPort?: number;
-  /** The exchange's port, or 0 for any free port. If it is omitted, no exchange is started. */
+  /** The exchange's port, chosen in the same way. If it is omitted, no exchange is started. */
   exchangePort?: number | undefined;
+  /** The absolute path of a cluster's kubeconfig. If it is omitted, no tls-rotator is started. */
+  kubeconfigFile?: string | undefined;
   /**
    * Absolute paths to the audit policy for all services, and to the kubeconfig of a webhook that also receives the
    * audit log.
@@ -54,7 +57,7 @@ type ServiceEnv = Readonly<Record<string, string>>;
 
 /** A service that is about to start, and the servers it would talk to. */
 export type LaunchedService = {
-  name: Exclude<ServiceProcess['name'], 'tls-rotator'>;
+  name: ServiceProcess['name'];
   /** The merger's number, starting at 1. It is 0 for other services. */
   index: number;
   nats: NatsServer;
@@ -83,6 +86,8 @@ export type Stack = AsyncDisposable & {
   auditLog: string;
   api: ServiceProcess;
   mergers: ServiceProcess[];
+  /** It runs, but is not ready until it reaches its cluster. */
+  rotator: ServiceProcess | undefined;
   /** Adds another merger to the group. */
   startMerger(): Promise<ServiceProcess>;
 };
@@ -97,15 +102,16 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const logs = path.join(dir, 'logs');
   await mkdir(logs, { recursive: true, mode: 0o700 });
   const secrets = await loadSecrets(path.join(dir, 'secrets'), path.join(dir, 'kms', 'keyring'));
-  const apiPort = started.use(await holdLastingPort(dir, 'api', options.httpPort));
+  const wanted = { api: options.httpPort ?? 0, redis: 0, nats: 0, exchange: options.exchangePort };
+  const ports = started.use(await holdLastingPorts(dir, wanted, report));
   const announce = <T extends AsyncDisposable & { url: string }>(name: string, part: T): T => {
     report(`${name} on ${part.url}`);
     return part;
   };
   const startingServers = [
-    launchNats(options, secrets).then((server) => announce('nats-server', server)),
-    launchRedis(options, secrets).then((server) => announce('redis-server', server)),
-    startExchange(options),
+    launchNats(options, secrets, ports.nats).then((server) => announce('nats-server', server)),
+    launchRedis(options, secrets, ports.redis).then((server) => announce('redis-server', server)),
+    ports.exchange && startExchange(options, ports.exchange),
   ] as const;
   const [nats, redis, exchange] = await useAll(started, startingServers);
   await provisionWithRetries(nats, secrets, options);
@@ -128,21 +134,22 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const launchMerger = (index: number) =>
     launch('pillar-merger', mergerEnv(storePath, redis, secrets), index);
   const isFirstStart = !existsSync(storePath);
-  const startingKms = launch('crypto-kms', kmsEnv(dir, secrets, apiPort.port));
+  const startingKms = launch('crypto-kms', kmsEnv(dir, secrets, ports.api.port));
   const startingApi = startingKms.then(async () => {
-    await apiPort[Symbol.asyncDispose]();
-    return await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv });
+    const port = await releasePort(ports.api);
+    return await launch('pillar-api', { ...apiEnv(storePath, secrets, port), ...exchange?.apiEnv });
   });
   // pillar-api creates or migrates the store, so a merger may have to wait for it.
   const launchMergerSoon = (index: number) => {
     const afterApi = () => startingApi.then(() => launchMerger(index));
     return isFirstStart ? afterApi() : startingKms.then(() => launchMerger(index).catch(afterApi));
   };
-  const [kms, sink, hooks, api, ...mergers] = await useAll(started, [
+  const [kms, sink, hooks, api, rotator, ...mergers] = await useAll(started, [
     startingKms,
     launch('audit-sink', sinkEnv(auditLog, options.auditWebhookFile)),
     launch('hook-runner', hooksEnv(dir, hooksDir)),
     startingApi,
+    options.kubeconfigFile ? launch('tls-rotator', rotatorEnv(dir, options.kubeconfigFile)) : undefined,
     ...Array.from({ length: options.mergers ?? 1 }, (_, index) => launchMergerSoon(index + 1)),
   ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
@@ -163,6 +170,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     hooksDir,
     api,
     mergers,
+    rotator,
     async startMerger() {
       const merger = await launchMerger(mergers.length + 1);
       mergers.push(later.use(merger));
@@ -178,7 +186,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
 /**
  * Waits for components that start in parallel. `owner` stops them in reverse order, even if one of them fails to start.
  */
-async function useAll<const Starts extends readonly Promise<AsyncDisposable | undefined>[]>(
+async function useAll<const Starts extends readonly (Promise<AsyncDisposable> | undefined)[]>(
   owner: AsyncDisposableStack,
   starts: Starts,
 ): Promise<{ -readonly [Index in keyof Starts]: Awaited<Starts[Index]> }> {
@@ -217,7 +225,11 @@ function watchEnd(server: RunningServer): () => boolean {
   return () => hasEnded;
 }
 
-async function launchNats(options: StackOptions, secrets: InstallationSecrets): Promise<NatsServer> {
+async function launchNats(
+  options: StackOptions,
+  secrets: InstallationSecrets,
+  held: HeldPort,
+): Promise<NatsServer> {
   const { report, syncAlways = true } = options;
   const { path: binary } = await findNatsServer({ report });
   const configText = renderNatsConfig({
@@ -231,17 +243,20 @@ async function launchNats(options: StackOptions, secrets: InstallationSecrets): 
   // During a graceful shutdown, nats-server can acknowledge an audit record and then drop it. SIGKILL loses nothing
   // that was synced.
   const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
-  return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, report, stopSignal });
+  const port = await releasePort(held);
+  return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, port, report, stopSignal });
 }
 
-async function launchRedis(options: StackOptions, secrets: InstallationSecrets): Promise<RedisServer> {
+async function launchRedis(
+  options: StackOptions,
+  secrets: InstallationSecrets,
+  held: HeldPort,
+): Promise<RedisServer> {
   const { path: binary } = await findRedisServer({ report: options.report });
   const merger = `user ${REDIS_MERGER_USER} ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
-  const held = await holdLastingPort(options.dir, 'redis');
-  await held[Symbol.asyncDispose]();
   return startRedis({
     binary,
-    port: held.port,
+    port: await releasePort(held),
     dir: path.join(options.dir, 'redis'),
     adminPassword: secrets.redisAdminPassword,
     aclUsers: [merger],
@@ -323,6 +338,17 @@ function sinkEnv(auditLog: string, webhook: string | undefined): Record<string, 
 function hooksEnv(dir: string, hooksDir: string) {
   const stateDir = path.join(dir, 'hooks');
   return { HOOKS_DIR: hooksDir, HOOKS_STATE_DIR: stateDir, OPS_HOST: '127.0.0.1', OPS_PORT: '0' };
+}
+
+function rotatorEnv(dir: string, kubeconfigFile: string) {
+  return {
+    KUBECONFIG_FILE: kubeconfigFile,
+    // This matches the manifests in infra/kubernetes/tls-rotator.
+    ALLOWED_SOURCE_NAMESPACES: 'dapp-ingress',
+    SPOOL_DIR: path.join(dir, 'tls-spool'),
+    OPS_HOST: '127.0.0.1',
+    OPS_PORT: '0',
+  };
 }
 
 function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: number) {

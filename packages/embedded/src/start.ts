@@ -4,17 +4,20 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
 import { encodeTree, zExplained } from '@colonnade/contracts';
+import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
 import { createConsoleLink } from './console-link.ts';
 import { demonstrate, renderDemonstration } from './demo.ts';
+import { findFailingChecks } from './failing-checks.ts';
 import { givenSettings, ignoredSettings } from './given-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
 import { followRedisUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
+import type { ServiceProcess } from './service-process.ts';
 import { type Stack, startStack } from './stack.ts';
 
 const SHOWN = { master: 'salt-east', minionId: 'shop-1.example' };
@@ -31,6 +34,7 @@ export type StartOptions = {
   /** An absolute path. */
   auditPolicy: string | undefined;
   auditWebhook: string | undefined;
+  kubeconfig: string | undefined;
   json: boolean;
   /** The source of the services' settings. */
   env: NodeJS.ProcessEnv;
@@ -63,7 +67,9 @@ export async function start(options: StartOptions): Promise<void> {
       report,
       mergers: options.mergers,
       httpPort: options.httpPort,
-      exchangePort: options.exchangePort,
+      // Nothing could connect to the exchange before `--once` exits.
+      exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
+      kubeconfigFile: options.kubeconfig,
       eventsMib: options.eventsMib,
       auditMib: options.auditMib,
       maxSharedFilesBytes: 256 * 2 ** 20,
@@ -88,18 +94,25 @@ export async function start(options: StartOptions): Promise<void> {
   // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
   // master's password.
   cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
+  const warnings = await warnOfUnready(stack);
   const asked = signals.untilStop();
-  if (options.once) return;
+  if (options.once) {
+    for (const warning of warnings) report(warning);
+    return;
+  }
   const link = await createConsoleLink(
     stack,
     hasSample ? `minions/${SHOWN.master}/${SHOWN.minionId}` : 'minions',
   );
   (options.json ? process.stderr : process.stdout).write(
-    formatEndpoints(stack, link, await writeCliEnv(stack), options.command),
+    [
+      formatEndpoints(stack, link),
+      [...describeServices(stack), ...warnings].join('\n'),
+      formatNextSteps(stack, await writeCliEnv(stack), options.command),
+    ].join('\n\n'),
   );
   const stopped = new AbortController();
   for (const [name, server] of partsOf(stack)) void keepRunning(name, server, report, stopped.signal);
-  if (stack.exchange) void keepRunning('exchange', stack.exchange, report, stopped.signal);
   await asked;
   report('stopping');
   stopped.abort();
@@ -143,7 +156,7 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
   return true;
 }
 
-function formatEndpoints(stack: Stack, consoleLink: string, cliEnv: string, command: string): string {
+function formatEndpoints(stack: Stack, consoleLink: string): string {
   const rows = [
     ['console (signs in once)', consoleLink],
     ['pillar-api', stack.api.url],
@@ -153,6 +166,7 @@ function formatEndpoints(stack: Stack, consoleLink: string, cliEnv: string, comm
     ['audit log', stack.auditLog],
     ['hook-runner (health)', `${stack.hooks.url}/readyz`],
     ['hooks', stack.hooksDir],
+    ...(stack.rotator ? [['tls-rotator (health)', `${stack.rotator.url}/readyz`]] : []),
     ['NATS', stack.nats.url],
     ...(stack.exchange ? [['exchange', stack.exchange.url]] : []),
     ['Redis', stack.redis.url],
@@ -160,24 +174,44 @@ function formatEndpoints(stack: Stack, consoleLink: string, cliEnv: string, comm
     ['data and logs', stack.dir],
     ['admin token', stack.secrets.adminToken],
   ];
-  const example = `curl -H "Authorization: Bearer ${stack.secrets.adminToken}" ${stack.api.url}/masters`;
-  const terminal = `. ${path.relative('', cliEnv)}; ${command} status`;
-  return `${rows.map(([name, value]) => `  ${String(name).padEnd(26)} ${value}`).join('\n')}\n\nTry: ${example}\nFrom another terminal, here: ${terminal}\nCtrl-C stops everything.\n`;
+  return rows.map(([name, value]) => `  ${String(name).padEnd(26)} ${value}`).join('\n');
 }
 
-function partsOf({
-  nats,
-  redis,
-  kms,
-  sink,
-  hooks,
-  api,
-  mergers,
-}: Stack): readonly (readonly [string, RunningServer])[] {
-  const servers = [['nats-server', nats] as const, ['redis-server', redis] as const];
+function describeServices(stack: Stack): string[] {
+  const running = `Running: ${[...new Set(servicesOf(stack).map(({ name }) => name))].join(', ')}.`;
+  if (stack.rotator) return [running];
   return [
-    ...servers,
-    ...[kms, sink, hooks, api, ...mergers].map((service) => [service.name, service] as const),
+    running,
+    'Not running: tls-rotator, which needs a Kubernetes cluster. Add it with --kubeconfig FILE.',
+  ];
+}
+
+async function warnOfUnready({ api, rotator }: Stack): Promise<string[]> {
+  const manifests = path.relative('', path.join(PACKAGE_ROOT, 'infra', 'kubernetes', 'tls-rotator'));
+  const warn = async (service: ServiceProcess | undefined, advice = '') => {
+    const why = service && (await findFailingChecks(service));
+    return why ? [`Warning: ${service.name} is not ready: ${why}. ${advice}Its log: ${service.logFile}`] : [];
+  };
+  const rotatorAdvice = `Check that the cluster is reachable, and apply namespace.yaml and crd.yaml from ${manifests}. `;
+  return (await Promise.all([warn(api), warn(rotator, rotatorAdvice)])).flat();
+}
+
+function formatNextSteps(stack: Stack, cliEnv: string, command: string): string {
+  const example = `curl -H "Authorization: Bearer ${stack.secrets.adminToken}" ${stack.api.url}/masters`;
+  const terminal = `. ${path.relative('', cliEnv)}; ${command} status`;
+  return `Try: ${example}\nFrom another terminal, here: ${terminal}\nCtrl-C stops everything.\n`;
+}
+
+function servicesOf({ api, mergers, kms, sink, hooks, rotator }: Stack): ServiceProcess[] {
+  return [api, ...mergers, kms, sink, hooks, ...(rotator ? [rotator] : [])];
+}
+
+function partsOf(stack: Stack): readonly (readonly [string, RunningServer])[] {
+  return [
+    ['nats-server', stack.nats],
+    ['redis-server', stack.redis],
+    ...(stack.exchange ? [['exchange', stack.exchange] as const] : []),
+    ...servicesOf(stack).map((service) => [service.name, service] as const),
   ];
 }
 

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { tempDir } from '../../../test/support/temp.ts';
-import { holdLastingPort } from '../src/lasting-port.ts';
+import { holdLastingPorts } from '../src/lasting-port.ts';
 import { loadSecrets } from '../src/secrets.ts';
+import { holdPort } from '../src/servers/hold-port.ts';
 import { startChild, waitReady } from '../src/servers/index.ts';
 
 test('waits for a component that takes hours to start, and reports progress', async (t) => {
@@ -40,17 +44,52 @@ test('stops waiting for a component that has exited', async () => {
   );
 });
 
-test('reuses the previous port if it is free, and never replaces an explicitly requested port', async () => {
+const ANY_PORTS = { api: 0, redis: 0, nats: 0, exchange: 0 };
+
+async function choosePorts(dir: string, wanted = {}) {
+  const said: string[] = [];
+  await using held = await holdLastingPorts(dir, { ...ANY_PORTS, ...wanted }, (text) => said.push(text));
+  const { api, redis, nats, exchange } = held;
+  return { api: api.port, redis: redis.port, nats: nats.port, exchange: Number(exchange?.port), said };
+}
+
+test('reuses the previous ports, moves away from a busy one, and never replaces a requested port', async () => {
   await using dir = await tempDir('port');
-  const first = await holdLastingPort(dir.path, 'api', 0);
-  await assert.rejects(holdLastingPort(dir.path, 'api', first.port), { code: 'unavailable' });
-  await first[Symbol.asyncDispose]();
-  {
-    await using again = await holdLastingPort(dir.path, 'api', 0);
-    assert.equal(again.port, first.port);
-    await using other = await holdLastingPort(dir.path, 'api', 0);
-    assert.notEqual(other.port, first.port);
-  }
+  const first = await choosePorts(dir.path);
+  assert.deepEqual(await choosePorts(dir.path), first);
+  await using _busy = await holdPort(first.nats);
+  const moved = await choosePorts(dir.path);
+  assert.deepEqual(moved, {
+    ...first,
+    nats: moved.nats,
+    said: [`port ${first.nats} is in use, so NATS moves to ${moved.nats}; update its clients`],
+  });
+  await assert.rejects(
+    choosePorts(dir.path, { exchange: first.nats }),
+    /the exchange cannot listen on port/u,
+  );
+  assert.deepEqual(await choosePorts(dir.path), { ...moved, said: [] });
+});
+
+test("a requested port wins over another component's previous port", async () => {
+  await using dir = await tempDir('port');
+  const first = await choosePorts(dir.path);
+  const { api, exchange } = await choosePorts(dir.path, { api: first.exchange, exchange: first.nats });
+  assert.deepEqual([api, exchange], [first.exchange, first.nats]);
+});
+
+test('a service on an old Node.js says which version it needs', async () => {
+  await using dir = await tempDir('old-node');
+  const bundle = path.join(dir.path, 'tls-rotator.0123abcd.js');
+  await writeFile(bundle, 'syntax of a later version');
+  const launcher = path.join(PACKAGE_ROOT, 'scripts', 'bundle', 'warm-start.cjs');
+  const script = `Object.defineProperty(process.versions, 'node', { value: '20.20.2' });
+    require(process.argv[1])(process.argv[2]);`;
+  const { status, stderr } = spawnSync(process.execPath, ['-e', script, launcher, bundle], {
+    encoding: 'utf8',
+  });
+  assert.match(stderr, /^tls-rotator needs Node\.js 24 or later, but this is 20\.20\.2\./u);
+  assert.equal(status, 1);
 });
 
 test('reports a missing root key instead of generating one when a keyring exists', async () => {

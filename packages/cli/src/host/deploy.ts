@@ -293,7 +293,8 @@ async function open(
     operatorToken: (opened) => operatorTokenOf(session, opened),
     createSecrets,
   });
-  if (createSecrets) warnOfTypos(site.description.settings, deploy.SETTING_NAMES, out.note);
+  const { 'tls-rotator': _notDeployed, ...known } = deploy.SETTING_NAMES;
+  if (createSecrets) warnOfTypos(site.description.settings, known, out.note);
   return { deploy, site };
 }
 

@@ -27,7 +27,11 @@ export const start = defineCommand({
     },
     exchange: {
       value: 'PORT',
-      help: 'also start the exchange on 127.0.0.1, so that services can subscribe to events',
+      help: 'port on 127.0.0.1 where services publish and subscribe (default: the same as last time, or any free port)',
+    },
+    kubeconfig: {
+      value: 'FILE',
+      help: 'also run tls-rotator, which acts on the IngressTLS objects in the current cluster of FILE',
     },
     'audit-policy': {
       value: 'FILE',
@@ -56,6 +60,7 @@ export const start = defineCommand({
       auditMib: env.AUDIT_MAX_MIB ? countOf('AUDIT_MAX_MIB', env.AUDIT_MAX_MIB, 16, 99_999) : undefined,
       auditPolicy: file('--audit-policy', options['audit-policy']),
       auditWebhook: file('--audit-webhook', options['audit-webhook']),
+      kubeconfig: file('--kubeconfig', options.kubeconfig),
     };
     requirePackage('"colonnade start"');
     const embedded = await import('@colonnade/embedded/start');

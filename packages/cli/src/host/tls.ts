@@ -1,4 +1,5 @@
 import {
+  ColonnadeError,
   quantity,
   startCall,
   type TlsReport,
@@ -30,7 +31,7 @@ export const TLS = [
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
-      const plan = await inspector.ask(tlsPlan, { name }, startCall(PLAN_MS));
+      const plan = await inspector.ask(tlsPlan, { name }, startCall(PLAN_MS)).catch(explainAbsence);
       const { steps, blocked, failures } = plan;
       const { out } = session;
       if (session.json) await out.json(fromPlain(plan));
@@ -74,7 +75,8 @@ export const TLS = [
       };
       const found = await ask({ served: true, outdated: true })
         .catch(orWith({ served: true }))
-        .catch(orWith({}));
+        .catch(orWith({}))
+        .catch(explainAbsence);
       const { leader, items, outdated } = found;
       const { out } = session;
       if (session.json) await out.json(fromPlain(found));
@@ -92,6 +94,16 @@ export const TLS = [
     },
   }),
 ];
+
+async function explainAbsence(thrown: unknown): Promise<never> {
+  const { isNoResponders } = await import('@colonnade/bus');
+  if (!(thrown instanceof ColonnadeError && isNoResponders(thrown.cause))) throw thrown;
+  throw new ColonnadeError(
+    'unavailable',
+    'tls-rotator is not running, or cannot reach NATS. To run it on this host, use "colonnade start --kubeconfig FILE"; to install it in a cluster, see docs/automation/tls-rotation.md',
+    { cause: thrown },
+  );
+}
 
 function readyOf({ conditions }: TlsReport) {
   return conditions.find(({ type }) => type === 'Ready');

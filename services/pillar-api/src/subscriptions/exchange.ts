@@ -47,7 +47,7 @@ export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
 const LOGIN_MS = 4000;
 export const ADD_EXCHANGE =
-  'use "colonnade start --exchange PORT", or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
+  'set "exchange: true" in colonnade.yaml, or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
 /**
  * A background job connects to the exchange, so the rest of pillar-api works while it is down.

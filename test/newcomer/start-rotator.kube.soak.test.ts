@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { makeCa } from '../../services/tls-rotator/test/pki.ts';
+import { applyManifests, createCluster, writeKubeconfig } from '../../services/tls-rotator/test/support.ts';
+import { cliProgram } from '../support/bundles.ts';
+import { skipWithoutKube } from '../support/find-kube.ts';
+import { startKube } from '../support/kube.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { startAsUser } from './start-as-user.ts';
+
+test('start --kubeconfig warns of a cluster without the manifests, and rotates once they are applied', {
+  skip: await skipWithoutKube(),
+}, async () => {
+  await using dir = await tempDir('start-rotator');
+  await using kube = await startKube();
+  const kubeconfig = await writeKubeconfig(dir.path, { ...kube, token: 'admin-token' });
+  await using started = await startAsUser(cliProgram(), dir.path, ['--empty', '--kubeconfig', kubeconfig], {
+    ALLOWED_SOURCE_NAMESPACES: 'ingress',
+  });
+  assert.match(started.told, /^Running: .*, tls-rotator\.\nWarning: tls-rotator is not ready: .*crd\.yaml/mu);
+
+  await applyManifests(kube.call);
+  const cluster = createCluster(kube.call);
+  const { cert, key } = makeCa(dir.path, 'ca').issue('ingress');
+  for (const name of ['ingress', 'shop']) await cluster.namespace(name);
+  await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key });
+  const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
+  await cluster.apply('common', { sourceSecretRef, namespaces: ['shop'], createIfMissing: true });
+  await waitFor('the rotation', () => started.shell('colonnade tls status common'), {
+    limitMs: 120_000,
+    everyMs: 2000,
+  });
+  assert.equal((await cluster.textsOf('shop'))?.['tls.crt'], cert);
+});
