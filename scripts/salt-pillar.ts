@@ -4,12 +4,13 @@ import path from 'node:path';
 export const SALT_PILLAR_FILE = 'infra/salt/colonnade_salt/pillar/colonnade.py';
 
 const MARKER = '# The rest of this file is generated. To change it, edit lib/ and run `npm run generate`.\n';
+const QUOTES = "'''";
 
 /**
  * Returns the external pillar's source with a fresh copy of `lib/` at the end.
  *
- * Each module becomes the body of a function. That keeps its names private and defers its imports, and Salt doesn't
- * reset its state when it reruns the file for the next minion.
+ * Each module becomes a raw string, so the copy reads exactly like the original, and Python needn't load it as code
+ * each time Salt reruns the file.
  */
 export function saltPillarText(): string {
   const file = path.join(import.meta.dirname, '..', SALT_PILLAR_FILE);
@@ -19,24 +20,15 @@ export function saltPillarText(): string {
     .map((name) => path.basename(name, '.py'))
     .sort();
   const [handwritten] = readFileSync(file, 'utf8').split(MARKER);
-  const copies = names.map((name) =>
-    asFunction(name, readFileSync(path.join(library, `${name}.py`), 'utf8')),
-  );
-  const index = [
-    '_COPIES = {',
-    '    "colonnade_salt.lib": lambda name: {},',
-    ...names.map((name) => `    "colonnade_salt.lib.${name}": _lib_${name},`),
-    '}\n',
-  ];
-  return [handwritten + MARKER, ...copies, index.join('\n')].join('\n\n');
+  const copies = names.map((name) => asString(name, readFileSync(path.join(library, `${name}.py`), 'utf8')));
+  return [`${handwritten}${MARKER}_COPIES = {"colonnade_salt.lib": ""}\n`, ...copies].join('\n\n');
 }
 
-function asFunction(name: string, source: string): string {
-  const unsupported = /^ *(?:global \w+(?:, \w+)*$|from \.\S* import |from \S+ import \*)/mu.exec(source);
-  if (unsupported) {
-    throw new Error(`lib/${name}.py is copied into a function, so it cannot use "${unsupported[0].trim()}"`);
-  }
-  const body = source.replaceAll('\n\n\n', '\n\n').replaceAll(/^(?=.)/gmu, '    ');
+function asString(name: string, source: string): string {
+  if (source.includes(QUOTES))
+    throw new Error(
+      `lib/${name}.py is copied into a string, so it cannot contain ${QUOTES}: use """ instead`,
+    );
   const heading = `# === lib/${name}.py `.padEnd(120, '=');
-  return `${heading}\ndef _lib_${name}(__name__):\n${body}\n    return locals()\n`;
+  return `${heading}\n_COPIES["colonnade_salt.lib.${name}"] = r${QUOTES}\n${source}${QUOTES}\n`;
 }

@@ -4,8 +4,9 @@ External pillar that fetches a minion's merged pillar from Colonnade.
 The work is done by the package ``colonnade_salt.lib``, starting at ``pillar_of`` in ``lib/pillar.py``. Salt reruns this
 file for every minion, but Python imports the package only once, so connections stay open between requests.
 
-This file also works when it is installed on its own, because it ends with a copy of ``lib/``. The copy is never used
-if that directory is installed.
+This file also works when it is installed on its own, because it ends with a verbatim copy of ``lib/``. The copy is
+never used if that directory is installed. It is kept in strings, because loading it as code would cost every minion two
+milliseconds.
 
 Salt skips an external pillar that fails to load and then runs states without its data. Anything that can fail must
 therefore wait until ``ext_pillar`` is called.
@@ -13,7 +14,6 @@ therefore wait until ``ext_pillar`` is called.
 
 import importlib.util
 import logging
-import os
 import pathlib
 import sys
 
@@ -50,19 +50,10 @@ def load_library() -> None:
     else:
         sys.meta_path.append(_CopyImporter())
     sys.modules.setdefault(spec.name, importlib.util.module_from_spec(spec))
-    _warn_if_uncompiled()
-
-
-def _warn_if_uncompiled() -> None:
-    """Python can't cache bytecode in a read-only directory, and then recompiles this file for every minion."""
-    bytecode = getattr(__spec__, "cached", None)
-    if bytecode and not sys.dont_write_bytecode and not os.path.exists(bytecode):
-        advice = f"run as root: {sys.executable} -m compileall {os.path.dirname(__file__)}"
-        logging.getLogger(__name__).warning("Colonnade: pillars are slower until the module is compiled; %s", advice)
 
 
 class _CopyImporter:
-    """Imports a module of the library by calling the function below that holds its copy."""
+    """Imports a module of the library from its source below."""
 
     def find_spec(self, name, path, target=None):
         if name not in _COPIES:
@@ -73,1979 +64,2058 @@ class _CopyImporter:
         return None
 
     def exec_module(self, module):
-        vars(module).update(_COPIES[module.__name__](module.__name__))
+        exec(compile(_COPIES[module.__name__], f"<{module.__name__}>", "exec"), vars(module))
 
 
 # The rest of this file is generated. To change it, edit lib/ and run `npm run generate`.
+_COPIES = {"colonnade_salt.lib": ""}
 
 
 # === lib/api.py =======================================================================================================
-def _lib_api(__name__):
-    """An HTTP client for pillar-api that needs only the standard library."""
+_COPIES["colonnade_salt.lib.api"] = r'''
+"""An HTTP client for pillar-api that needs only the standard library."""
 
-    import http.client
-    import json
-    import ssl
-    import urllib.error
-    import urllib.parse
-    import urllib.request
+import http.client
+import json
+import ssl
+import urllib.error
+import urllib.parse
+import urllib.request
 
-    from colonnade_salt.lib.files import unreadable
+from colonnade_salt.lib.files import unreadable
 
-    MAX_ANSWER_BYTES = 64 * 1024 * 1024
-    MAX_DETAIL_CHARACTERS = 4096
+MAX_ANSWER_BYTES = 64 * 1024 * 1024
+MAX_DETAIL_CHARACTERS = 4096
 
-    class ApiError(Exception):
-        """A failed call. The message never contains a token. ``problem`` is pillar-api's error document, if any."""
 
-        def __init__(self, text, status=None, problem=None):
-            super().__init__(text)
-            self.status = status
-            self.problem = problem or {}
-            self.code = self.problem.get("code")
+class ApiError(Exception):
+    """A failed call. The message never contains a token. ``problem`` is pillar-api's error document, if any."""
 
-        def with_detail(self) -> str:
-            """Return the message and pillar-api's own explanation, which never quotes a value, on one line."""
-            detail = self.problem.get("detail")
-            if not isinstance(detail, str):
-                return str(self)
-            return f"{self}: " + "".join(one if one.isprintable() else " " for one in detail[:MAX_DETAIL_CHARACTERS])
+    def __init__(self, text, status=None, problem=None):
+        super().__init__(text)
+        self.status = status
+        self.problem = problem or {}
+        self.code = self.problem.get("code")
 
-    class _NoRedirect(urllib.request.HTTPRedirectHandler):
-        """Refuses redirects, which would send the token to another address."""
+    def with_detail(self) -> str:
+        """Return the message and pillar-api's own explanation, which never quotes a value, on one line."""
+        detail = self.problem.get("detail")
+        if not isinstance(detail, str):
+            return str(self)
+        return f"{self}: " + "".join(one if one.isprintable() else " " for one in detail[:MAX_DETAIL_CHARACTERS])
 
-        def redirect_request(self, *args, **kwargs):
-            return None
 
-    def call_api(options, token, method, route, body=None, *, query=None, headers=None, timeout_s=10):
-        """
-        Call pillar-api at ``api_url`` and return the parsed JSON response, or None if the response is empty.
+class _NoRedirect(urllib.request.HTTPRedirectHandler):
+    """Refuses redirects, which would send the token to another address."""
 
-        ``body`` is encoded as JSON unless it is already bytes. Raises :class:`ApiError`.
-        """
-        opener = _opener(options)
-        request = urllib.request.Request(
-            options["api_url"].rstrip("/") + route + (f"?{urllib.parse.urlencode(query)}" if query else ""),
-            data=body if body is None or isinstance(body, bytes) else json.dumps(body).encode(),
-            method=method,
-            headers={
-                "Authorization": f"Bearer {token}",
-                "Accept": "application/json",
-                **({} if body is None else {"Content-Type": "application/json"}),
-                **(headers or {}),
-            },
-        )
+    def redirect_request(self, *args, **kwargs):
+        return None
+
+
+def call_api(options, token, method, route, body=None, *, query=None, headers=None, timeout_s=10):
+    """
+    Call pillar-api at ``api_url`` and return the parsed JSON response, or None if the response is empty.
+
+    ``body`` is encoded as JSON unless it is already bytes. Raises :class:`ApiError`.
+    """
+    opener = _opener(options)
+    request = urllib.request.Request(
+        options["api_url"].rstrip("/") + route + (f"?{urllib.parse.urlencode(query)}" if query else ""),
+        data=body if body is None or isinstance(body, bytes) else json.dumps(body).encode(),
+        method=method,
+        headers={
+            "Authorization": f"Bearer {token}",
+            "Accept": "application/json",
+            **({} if body is None else {"Content-Type": "application/json"}),
+            **(headers or {}),
+        },
+    )
+    try:
+        with opener.open(request, timeout=timeout_s) as response:
+            return json.loads(response.read(MAX_ANSWER_BYTES) or "null")
+    except urllib.error.HTTPError as error:
+        problem = _problem_of(error)
+        code = f" ({problem['code']})" if problem else ""
+        raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        reason = getattr(error, "reason", error)
+        cause = getattr(reason, "verify_message", None) or type(reason).__name__
+        raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
+
+
+def _opener(options):
+    if not isinstance(options.get("api_url"), str):
+        raise ApiError("COLONNADE_MISCONFIGURED: option api_url is missing")
+    base = urllib.parse.urlsplit(options["api_url"])
+    local = base.hostname in ("127.0.0.1", "::1", "localhost")
+    if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
+        raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https to keep the token secret")
+    if base.scheme == "https":
         try:
-            with opener.open(request, timeout=timeout_s) as response:
-                return json.loads(response.read(MAX_ANSWER_BYTES) or "null")
-        except urllib.error.HTTPError as error:
-            problem = _problem_of(error)
-            code = f" ({problem['code']})" if problem else ""
-            raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
-        except (OSError, ValueError, http.client.HTTPException) as error:
-            reason = getattr(error, "reason", error)
-            cause = getattr(reason, "verify_message", None) or type(reason).__name__
-            raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
+            context = ssl.create_default_context(cafile=options.get("api_ca"))
+        except ssl.SSLError:
+            raise ApiError(f"COLONNADE_MISCONFIGURED: api_ca has no PEM certificate: {options['api_ca']}") from None
+        except OSError as error:
+            raise ApiError(f"COLONNADE_MISCONFIGURED: {unreadable('api_ca', options['api_ca'], error)}") from None
+    else:
+        # Without a context, Python 3.12 and later load the system's certificates, which takes longer than the call.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    handlers = urllib.request.ProxyHandler({}), _NoRedirect(), urllib.request.HTTPSHandler(context=context)
+    return urllib.request.build_opener(*handlers)
 
-    def _opener(options):
-        if not isinstance(options.get("api_url"), str):
-            raise ApiError("COLONNADE_MISCONFIGURED: option api_url is missing")
-        base = urllib.parse.urlsplit(options["api_url"])
-        local = base.hostname in ("127.0.0.1", "::1", "localhost")
-        if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
-            raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https to keep the token secret")
-        if base.scheme == "https":
-            try:
-                context = ssl.create_default_context(cafile=options.get("api_ca"))
-            except ssl.SSLError:
-                raise ApiError(f"COLONNADE_MISCONFIGURED: api_ca has no PEM certificate: {options['api_ca']}") from None
-            except OSError as error:
-                raise ApiError(f"COLONNADE_MISCONFIGURED: {unreadable('api_ca', options['api_ca'], error)}") from None
-        else:
-            # Without a context, Python 3.12 and later load the system's certificates, which takes longer than the call.
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        handlers = urllib.request.ProxyHandler({}), _NoRedirect(), urllib.request.HTTPSHandler(context=context)
-        return urllib.request.build_opener(*handlers)
 
-    def _problem_of(error):
-        try:
-            problem = json.loads(error.read(MAX_ANSWER_BYTES))
-            return problem if isinstance(problem["code"], str) else {}
-        except (OSError, ValueError, KeyError, TypeError, http.client.HTTPException):
-            return {}
-
-    return locals()
+def _problem_of(error):
+    try:
+        problem = json.loads(error.read(MAX_ANSWER_BYTES))
+        return problem if isinstance(problem["code"], str) else {}
+    except (OSError, ValueError, KeyError, TypeError, http.client.HTTPException):
+        return {}
+'''
 
 
 # === lib/arguments.py =================================================================================================
-def _lib_arguments(__name__):
-    """Checks a runner's arguments. If Salt finds a wrong one itself, it prints the usage and exits with 0."""
+_COPIES["colonnade_salt.lib.arguments"] = r'''
+"""Checks a runner's arguments. If Salt finds a wrong one itself, it prints the usage and exits with 0."""
 
-    import difflib
-    import inspect
-    import pathlib
-    import sys
-    from collections.abc import Callable
+import difflib
+import inspect
+import pathlib
+import sys
+from collections.abc import Callable
 
-    def checking_arguments(refuse: Callable[[str], dict]) -> Callable:
-        """Decorate a runner, so that it returns ``refuse(problem)`` if its arguments don't fit."""
 
-        def decorate(runner: Callable) -> Callable:
-            signature = inspect.signature(runner)
+def checking_arguments(refuse: Callable[[str], dict]) -> Callable:
+    """Decorate a runner, so that it returns ``refuse(problem)`` if its arguments don't fit."""
 
-            def checked(*args: object, **kwargs: object) -> object:
-                # Salt adds details of the job, such as `__pub_user`.
-                kwargs = {name: value for name, value in kwargs.items() if not name.startswith("__")}
-                if problem := _find_problem(signature, args, kwargs):
-                    return refuse(problem)
-                try:
-                    return runner(*args, **kwargs)
-                except TypeError as error:
-                    # Salt would mistake this for a wrong argument too.
-                    raise RuntimeError(f"{runner.__name__} failed unexpectedly") from error
+    def decorate(runner: Callable) -> Callable:
+        signature = inspect.signature(runner)
 
-            # With functools.wraps, Salt would find the original signature.
-            checked.__module__, checked.__name__, checked.__doc__ = runner.__module__, runner.__name__, runner.__doc__
-            parameters = list(signature.parameters.values())
-            # Only salt-run has an exit code. salt-api drops fields such as `tgt`, unless a runner takes any keyword.
-            if pathlib.Path(sys.argv[0]).name == "salt-run":
-                parameters.append(inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD))
-            checked.__signature__ = signature.replace(parameters=parameters)
-            return checked
+        def checked(*args: object, **kwargs: object) -> object:
+            # Salt adds details of the job, such as `__pub_user`.
+            kwargs = {name: value for name, value in kwargs.items() if not name.startswith("__")}
+            if problem := _find_problem(signature, args, kwargs):
+                return refuse(problem)
+            try:
+                return runner(*args, **kwargs)
+            except TypeError as error:
+                # Salt would mistake this for a wrong argument too.
+                raise RuntimeError(f"{runner.__name__} failed unexpectedly") from error
 
-        return decorate
+        # With functools.wraps, Salt would find the original signature.
+        checked.__module__, checked.__name__, checked.__doc__ = runner.__module__, runner.__name__, runner.__doc__
+        parameters = list(signature.parameters.values())
+        # Only salt-run has an exit code. salt-api drops fields such as `tgt`, unless a runner takes any keyword.
+        if pathlib.Path(sys.argv[0]).name == "salt-run":
+            parameters.append(inspect.Parameter("others", inspect.Parameter.VAR_KEYWORD))
+        checked.__signature__ = signature.replace(parameters=parameters)
+        return checked
 
-    def _find_problem(signature: inspect.Signature, args: tuple, kwargs: dict) -> str | None:
-        known = f"The arguments are {', '.join(signature.parameters)}."
-        for name in (name for name in kwargs if name not in signature.parameters):
-            close = difflib.get_close_matches(name, signature.parameters, 1)
-            return f"unknown argument {name}" + (f": did you mean {close[0]}?" if close else f". {known}")
-        try:
-            signature.bind(*args, **kwargs)
-        except TypeError as error:
-            return f"{error}. {known}"
-        return None
+    return decorate
 
-    return locals()
+
+def _find_problem(signature: inspect.Signature, args: tuple, kwargs: dict) -> str | None:
+    known = f"The arguments are {', '.join(signature.parameters)}."
+    for name in (name for name in kwargs if name not in signature.parameters):
+        close = difflib.get_close_matches(name, signature.parameters, 1)
+        return f"unknown argument {name}" + (f": did you mean {close[0]}?" if close else f". {known}")
+    try:
+        signature.bind(*args, **kwargs)
+    except TypeError as error:
+        return f"{error}. {known}"
+    return None
+'''
 
 
 # === lib/breaker.py ===================================================================================================
-def _lib_breaker(__name__):
-    """The circuit breaker shared by all of a master's workers."""
+_COPIES["colonnade_salt.lib.breaker"] = r'''
+"""The circuit breaker shared by all of a master's workers."""
 
-    import fcntl
-    import hashlib
-    import json
-    import os
-    import time
+import fcntl
+import hashlib
+import json
+import os
+import time
 
-    # Failure counts for this process, used only when the shared file is unavailable.
-    _in_memory = {}
-    os.register_at_fork(after_in_child=_in_memory.clear)
+# Failure counts for this process, used only when the shared file is unavailable.
+_in_memory = {}
+os.register_at_fork(after_in_child=_in_memory.clear)
 
-    class Breaker:
-        """
-        After several consecutive failures, allows only one request per cooldown until the bridge responds again.
 
-        Salt's workers are separate processes, so the count is kept in a small file in the master's cachedir. That way, they
-        don't each have to wait for their own timeouts. If the file is unavailable, each process keeps its own count.
-        """
+class Breaker:
+    """
+    After several consecutive failures, allows only one request per cooldown until the bridge responds again.
 
-        def __init__(self, opts, conf):
-            where = conf.get("sentinel", {}).get("hosts") or conf.get("unix_socket") or [conf["host"], conf["port"]]
-            self._name = hashlib.sha256(repr((conf["master"], where)).encode()).hexdigest()[:16]
-            self._dir = os.path.join(opts["cachedir"], "colonnade") if opts.get("cachedir") else None
-            self._limit = conf["breaker"]["failures"]
-            self._cooldown = conf["breaker"]["cooldown_ms"] / 1000
+    Salt's workers are separate processes, so the count is kept in a small file in the master's cachedir. That way, they
+    don't each have to wait for their own timeouts. If the file is unavailable, each process keeps its own count.
+    """
+
+    def __init__(self, opts, conf):
+        where = conf.get("sentinel", {}).get("hosts") or conf.get("unix_socket") or [conf["host"], conf["port"]]
+        self._name = hashlib.sha256(repr((conf["master"], where)).encode()).hexdigest()[:16]
+        self._dir = os.path.join(opts["cachedir"], "colonnade") if opts.get("cachedir") else None
+        self._limit = conf["breaker"]["failures"]
+        self._cooldown = conf["breaker"]["cooldown_ms"] / 1000
+        self._was_clean = False
+
+    def allows(self):
+        """Return whether a request may be sent now. After a cooldown, the first caller goes through as a probe."""
+        self._was_clean = self._is_empty()
+        return self._was_clean or self._change(self._admit)
+
+    def record(self, answered):
+        """Record whether the bridge responded at all. An error response counts as a response."""
+        # There is rarely a count to reset, so avoid reopening the file.
+        if not (answered and self._was_clean):
             self._was_clean = False
+            self._change(self._succeed if answered else self._fail)
 
-        def allows(self):
-            """Return whether a request may be sent now. After a cooldown, the first caller goes through as a probe."""
-            self._was_clean = self._is_empty()
-            return self._was_clean or self._change(self._admit)
-
-        def record(self, answered):
-            """Record whether the bridge responded at all. An error response counts as a response."""
-            # There is rarely a count to reset, so avoid reopening the file.
-            if not (answered and self._was_clean):
-                self._was_clean = False
-                self._change(self._succeed if answered else self._fail)
-
-        # All processes on a host share CLOCK_MONOTONIC. A time saved before a reboot may appear to be in the future.
-        def _admit(self, seen):
-            now = time.monotonic()
-            self._was_clean = seen["failures"] == 0
-            if seen["failures"] < self._limit:
-                return True
-            if 0 <= now - seen["at"] < self._cooldown:
-                return False
-            seen["at"] = now
+    # All processes on a host share CLOCK_MONOTONIC. A time saved before a reboot may appear to be in the future.
+    def _admit(self, seen):
+        now = time.monotonic()
+        self._was_clean = seen["failures"] == 0
+        if seen["failures"] < self._limit:
             return True
+        if 0 <= now - seen["at"] < self._cooldown:
+            return False
+        seen["at"] = now
+        return True
 
-        def _succeed(self, seen):
-            seen["failures"] = 0
+    def _succeed(self, seen):
+        seen["failures"] = 0
 
-        def _fail(self, seen):
-            seen.update(failures=seen["failures"] + 1, at=time.monotonic())
+    def _fail(self, seen):
+        seen.update(failures=seen["failures"] + 1, at=time.monotonic())
 
-        def _is_empty(self):
-            """The file stays empty as long as nothing fails, so most requests don't need to open it."""
-            try:
-                return self._dir is not None and not _in_memory and os.lstat(self._path()).st_size == 0
-            except OSError:
-                return False
-
-        def _path(self):
-            return os.path.join(self._dir, f"breaker-{self._name}.json")
-
-        def _change(self, step):
-            try:
-                return self._change_file(step)
-            except OSError:
-                return step(_in_memory.setdefault(self._name, {"failures": 0, "at": 0.0}))
-
-        def _change_file(self, step):
-            if self._dir is None:
-                raise OSError("no cachedir")
-            with os.fdopen(self._open(), "r+b", buffering=0) as file:
-                _lock(file)
-                before = _parse_breaker(file.read(256))
-                after = dict(before)
-                result = step(after)
-                if after != before:
-                    file.seek(0)
-                    file.write(json.dumps(after).encode() if after["failures"] else b"")
-                    file.truncate()
-                return result
-
-        def _open(self):
-            path = self._path()
-            flags = os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC
-            try:
-                return os.open(path, flags)
-            except FileNotFoundError:
-                os.makedirs(self._dir, mode=0o700, exist_ok=True)
-                fd = os.open(path, flags | os.O_CREAT, 0o600)
-                if os.geteuid() == 0:
-                    # A runner started as root must not lock out workers that run as the cachedir's owner.
-                    owner = os.stat(os.path.dirname(self._dir))
-                    os.chown(self._dir, owner.st_uid, owner.st_gid)
-                    os.fchown(fd, owner.st_uid, owner.st_gid)
-                return fd
-
-    def _lock(file):
-        """Lock the file, giving up quickly in case a worker was suspended while it held the lock."""
-        for _ in range(20):
-            try:
-                return fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                time.sleep(0.001)
-        raise OSError("the breaker's file is locked")
-
-    def _parse_breaker(text):
+    def _is_empty(self):
+        """The file stays empty as long as nothing fails, so most requests don't need to open it."""
         try:
-            seen = json.loads(text)
-            return {"failures": int(seen["failures"]), "at": float(seen["at"])}
-        except (ValueError, TypeError, KeyError):
-            return {"failures": 0, "at": 0.0}
+            return self._dir is not None and not _in_memory and os.lstat(self._path()).st_size == 0
+        except OSError:
+            return False
 
-    return locals()
+    def _path(self):
+        return os.path.join(self._dir, f"breaker-{self._name}.json")
+
+    def _change(self, step):
+        try:
+            return self._change_file(step)
+        except OSError:
+            return step(_in_memory.setdefault(self._name, {"failures": 0, "at": 0.0}))
+
+    def _change_file(self, step):
+        if self._dir is None:
+            raise OSError("no cachedir")
+        with os.fdopen(self._open(), "r+b", buffering=0) as file:
+            _lock(file)
+            before = _parse_breaker(file.read(256))
+            after = dict(before)
+            result = step(after)
+            if after != before:
+                file.seek(0)
+                file.write(json.dumps(after).encode() if after["failures"] else b"")
+                file.truncate()
+            return result
+
+    def _open(self):
+        path = self._path()
+        flags = os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC
+        try:
+            return os.open(path, flags)
+        except FileNotFoundError:
+            os.makedirs(self._dir, mode=0o700, exist_ok=True)
+            fd = os.open(path, flags | os.O_CREAT, 0o600)
+            if os.geteuid() == 0:
+                # A runner started as root must not lock out workers that run as the cachedir's owner.
+                owner = os.stat(os.path.dirname(self._dir))
+                os.chown(self._dir, owner.st_uid, owner.st_gid)
+                os.fchown(fd, owner.st_uid, owner.st_gid)
+            return fd
+
+
+def _lock(file):
+    """Lock the file, giving up quickly in case a worker was suspended while it held the lock."""
+    for _ in range(20):
+        try:
+            return fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            time.sleep(0.001)
+    raise OSError("the breaker's file is locked")
+
+
+def _parse_breaker(text):
+    try:
+        seen = json.loads(text)
+        return {"failures": int(seen["failures"]), "at": float(seen["at"])}
+    except (ValueError, TypeError, KeyError):
+        return {"failures": 0, "at": 0.0}
+'''
 
 
 # === lib/bridge.py ====================================================================================================
-def _lib_bridge(__name__):
-    """Sends a pillar request over the Redis bridge and validates the reply."""
+_COPIES["colonnade_salt.lib.bridge"] = r'''
+"""Sends a pillar request over the Redis bridge and validates the reply."""
 
-    import json
-    import logging
-    import re
-    import sys
-    import time
+import json
+import logging
+import re
+import sys
+import time
 
-    from colonnade_salt.lib.connection import connected
-    from colonnade_salt.lib.errors import ColonnadeError, misconfigured
-    from colonnade_salt.lib.options import is_text
-    from colonnade_salt.lib.outline import from_outline
-    from colonnade_salt.lib.redis_client import translate
+from colonnade_salt.lib.connection import connected
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.options import is_text
+from colonnade_salt.lib.outline import from_outline
+from colonnade_salt.lib.redis_client import translate
 
-    log = logging.getLogger(__name__)
+log = logging.getLogger(__name__)
 
-    MAX_REQUEST_BYTES = 16 * 1024
-    # The longest explanation that a merger sends with an error.
-    MAX_MESSAGE_CHARACTERS = 512
-    # The shortest time to live that the bridge accepts. With less time left, no request is sent.
-    MIN_TTL_MS = 100
-    RETRY_PAUSE_S = 0.15
+MAX_REQUEST_BYTES = 16 * 1024
+# The longest explanation that a merger sends with an error.
+MAX_MESSAGE_CHARACTERS = 512
+# The shortest time to live that the bridge accepts. With less time left, no request is sent.
+MIN_TTL_MS = 100
+RETRY_PAUSE_S = 0.15
 
-    # The error codes that a merger can send. Any other code makes the reply invalid.
-    MERGER_CODES = frozenset(
-        [
-            *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
-            *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
-        ]
-    )
-    # These errors say nothing about the minion, and a retry with a new id may reach another merger.
-    _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
-    _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
+# The error codes that a merger can send. Any other code makes the reply invalid.
+MERGER_CODES = frozenset(
+    [
+        *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
+        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
+    ]
+)
+# These errors say nothing about the minion, and a retry with a new id may reach another merger.
+_AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
+_PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
 
-    def seal_of(conf):
-        """Return the seal for this master's requests, or None if ``bridge_key`` isn't set. Raises ``misconfigured``."""
-        if "bridge_key" not in conf:
-            return None
-        try:
-            from colonnade_salt.lib.seal import seal_for
-        except ImportError:
-            raise misconfigured("option bridge_key needs cryptography: run salt-pip install cryptography") from None
-        return seal_for(conf["master"], conf["bridge_key"])
 
-    def ask(redis, conf, minion_id, pillarenv, deadline):
-        """Return the validated reply, retrying once with a new id if there is time left."""
-        try:
-            return _exchange(redis, conf, minion_id, pillarenv, deadline)
-        except ColonnadeError as error:
-            pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
-            if error.code not in _AGAIN or pause <= 0:
-                raise
-            log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
-        time.sleep(pause)
+def seal_of(conf):
+    """Return the seal for this master's requests, or None if ``bridge_key`` isn't set. Raises ``misconfigured``."""
+    if "bridge_key" not in conf:
+        return None
+    try:
+        from colonnade_salt.lib.seal import seal_for
+    except ImportError:
+        raise misconfigured("option bridge_key needs cryptography: run salt-pip install cryptography") from None
+    return seal_for(conf["master"], conf["bridge_key"])
+
+
+def ask(redis, conf, minion_id, pillarenv, deadline):
+    """Return the validated reply, retrying once with a new id if there is time left."""
+    try:
         return _exchange(redis, conf, minion_id, pillarenv, deadline)
+    except ColonnadeError as error:
+        pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
+        if error.code not in _AGAIN or pause <= 0:
+            raise
+        log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
+    time.sleep(pause)
+    return _exchange(redis, conf, minion_id, pillarenv, deadline)
 
-    def _exchange(redis, conf, minion_id, pillarenv, deadline):
-        ttl_ms = int((deadline - time.monotonic()) * 1000)
-        if ttl_ms < MIN_TTL_MS:
-            raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
-        seal = seal_of(conf)
-        request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
-        master = conf["master"]
-        try:
-            with connected(redis, conf, deadline) as call:
-                # Don't declare the alive key in the call, or Redis would require write access to it.
-                stream = f"colonnade:bridge:req:{master}"
-                entry = call("FCALL", "colonnade_bridge_request", 1, stream, conf["max_queue"], request).decode("ascii")
-                # A timeout of 0 would block forever.
-                wait_s = max(0.01, deadline - time.monotonic())
-                popped = call("BLPOP", f"colonnade:bridge:rep:{master}:{entry}", f"{wait_s:.3f}")
-        except Exception as error:
-            raise translate(redis, error) from None
-        if popped is None:
-            raise ColonnadeError("timeout", f"no merger answered request {entry}")
-        return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
 
-    def _open_reply(seal, request, reply, entry):
-        text = seal.open_reply(request, reply)
-        if text is not None:
-            return text
-        # A merger that can't decrypt a request has to refuse it in plain text. Anyone with access to Redis could forge such
-        # a refusal, so it is only logged.
-        refusal = _PLAIN_REFUSAL.match(reply)
-        hint = f"; it claims {refusal[1].decode()!r}" if refusal else ""
-        raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for that request{hint}")
+def _exchange(redis, conf, minion_id, pillarenv, deadline):
+    ttl_ms = int((deadline - time.monotonic()) * 1000)
+    if ttl_ms < MIN_TTL_MS:
+        raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
+    seal = seal_of(conf)
+    request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
+    master = conf["master"]
+    try:
+        with connected(redis, conf, deadline) as call:
+            # Don't declare the alive key in the call, or Redis would require write access to it.
+            stream = f"colonnade:bridge:req:{master}"
+            entry = call("FCALL", "colonnade_bridge_request", 1, stream, conf["max_queue"], request).decode("ascii")
+            # A timeout of 0 would block forever.
+            wait_s = max(0.01, deadline - time.monotonic())
+            popped = call("BLPOP", f"colonnade:bridge:rep:{master}:{entry}", f"{wait_s:.3f}")
+    except Exception as error:
+        raise translate(redis, error) from None
+    if popped is None:
+        raise ColonnadeError("timeout", f"no merger answered request {entry}")
+    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
 
-    def _trace_of_salt() -> dict:
-        """Return the ``traceparent`` of Salt's current span, if tracing is on (Salt 3008 and later)."""
-        tracing = sys.modules.get("salt.utils.tracing")
-        carrier = {}
-        if tracing is not None:
-            tracing.inject(carrier)
-        return {"traceparent": carrier["traceparent"]} if "traceparent" in carrier else {}
 
-    def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
-        if not is_text(minion_id) or not is_text(pillarenv):
-            raise ColonnadeError("bad_request", "the minion id and pillarenv must be non-empty strings")
-        request = {
-            "event": "master_get_pillar_data",
-            "master": conf["master"],
-            "minion_id": minion_id,
-            "pillarenv": pillarenv,
-            "token": conf["token"],
-            "ttl_ms": ttl_ms,
-            "v": 1,
-            **_trace_of_salt(),
-        }
-        if conf.get("register") is False:
-            # Send this field only when necessary, because older mergers reject it.
-            request["register"] = False
-        if seal is not None:
-            request["sent_at_ms"] = int(time.time() * 1000)
-        try:
-            data = json.dumps(request, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
-        except UnicodeEncodeError:
-            raise ColonnadeError("bad_request", "minion id or pillarenv is not valid Unicode") from None
-        if seal is not None:
-            data = seal.seal_request(data)
-        if len(data) > MAX_REQUEST_BYTES:
-            raise ColonnadeError("bad_request", f"the request is longer than {MAX_REQUEST_BYTES} bytes")
-        return data
+def _open_reply(seal, request, reply, entry):
+    text = seal.open_reply(request, reply)
+    if text is not None:
+        return text
+    # A merger that can't decrypt a request has to refuse it in plain text. Anyone with access to Redis could forge such
+    # a refusal, so it is only logged.
+    refusal = _PLAIN_REFUSAL.match(reply)
+    hint = f"; it claims {refusal[1].decode()!r}" if refusal else ""
+    raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for that request{hint}")
 
-    def _check_reply(data, entry):
-        """Return the reply if it is valid and belongs to this request. Raise an error if the merger refused."""
-        try:
-            reply = json.loads(data.decode("utf-8"), parse_constant=_refuse_constant)
-        except (ValueError, RecursionError):
-            raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
-        if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
-            raise ColonnadeError("bad_reply", f"the reply to request {entry} has the wrong id or version")
-        if reply.get("ok") is False and "marked" in reply:
-            # The accompanying error is meant for older modules that don't support markers.
-            reply = _unmarked(reply["marked"], entry)
-        if reply.get("ok") is False:
-            raise _refusal(reply.get("error"), entry)
-        pillar, clock = reply.get("pillar"), reply.get("clock")
-        if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
-            raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
-        if "_errors" in pillar:
-            raise ColonnadeError("bad_reply", "a pillar must not be named _errors")
-        return reply
 
-    def _unmarked(marked, entry):
-        """Decode ``marked`` into an ordinary reply. Only the pillars listed in its ``names`` are outlines."""
-        try:
-            pillar, names = marked["pillar"], marked["names"]
-            if not isinstance(names, list):
-                raise TypeError
-            values = {name: from_outline(pillar[name]) for name in names}
-            return {**marked, "ok": True, "pillar": {**pillar, **values}}
-        except (KeyError, TypeError, ValueError, RecursionError):
-            why = f"the reply to request {entry} has a marker that this module cannot read: update the module"
-            raise ColonnadeError("bad_reply", why) from None
+def _trace_of_salt() -> dict:
+    """Return the ``traceparent`` of Salt's current span, if tracing is on (Salt 3008 and later)."""
+    tracing = sys.modules.get("salt.utils.tracing")
+    carrier = {}
+    if tracing is not None:
+        tracing.inject(carrier)
+    return {"traceparent": carrier["traceparent"]} if "traceparent" in carrier else {}
 
-    def _refusal(error, entry):
-        error = error if isinstance(error, dict) else {}
-        code, message = error.get("code"), error.get("message")
-        if code not in MERGER_CODES:
-            return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
-        return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 
-    def _refuse_constant(name):
-        raise ValueError(f"{name} is not JSON")
+def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
+    if not is_text(minion_id) or not is_text(pillarenv):
+        raise ColonnadeError("bad_request", "the minion id and pillarenv must be non-empty strings")
+    request = {
+        "event": "master_get_pillar_data",
+        "master": conf["master"],
+        "minion_id": minion_id,
+        "pillarenv": pillarenv,
+        "token": conf["token"],
+        "ttl_ms": ttl_ms,
+        "v": 1,
+        **_trace_of_salt(),
+    }
+    if conf.get("register") is False:
+        # Send this field only when necessary, because older mergers reject it.
+        request["register"] = False
+    if seal is not None:
+        request["sent_at_ms"] = int(time.time() * 1000)
+    try:
+        data = json.dumps(request, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
+    except UnicodeEncodeError:
+        raise ColonnadeError("bad_request", "minion id or pillarenv is not valid Unicode") from None
+    if seal is not None:
+        data = seal.seal_request(data)
+    if len(data) > MAX_REQUEST_BYTES:
+        raise ColonnadeError("bad_request", f"the request is longer than {MAX_REQUEST_BYTES} bytes")
+    return data
 
-    return locals()
+
+def _check_reply(data, entry):
+    """Return the reply if it is valid and belongs to this request. Raise an error if the merger refused."""
+    try:
+        reply = json.loads(data.decode("utf-8"), parse_constant=_refuse_constant)
+    except (ValueError, RecursionError):
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
+    if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} has the wrong id or version")
+    if reply.get("ok") is False and "marked" in reply:
+        # The accompanying error is meant for older modules that don't support markers.
+        reply = _unmarked(reply["marked"], entry)
+    if reply.get("ok") is False:
+        raise _refusal(reply.get("error"), entry)
+    pillar, clock = reply.get("pillar"), reply.get("clock")
+    if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
+    if "_errors" in pillar:
+        raise ColonnadeError("bad_reply", "a pillar must not be named _errors")
+    return reply
+
+
+def _unmarked(marked, entry):
+    """Decode ``marked`` into an ordinary reply. Only the pillars listed in its ``names`` are outlines."""
+    try:
+        pillar, names = marked["pillar"], marked["names"]
+        if not isinstance(names, list):
+            raise TypeError
+        values = {name: from_outline(pillar[name]) for name in names}
+        return {**marked, "ok": True, "pillar": {**pillar, **values}}
+    except (KeyError, TypeError, ValueError, RecursionError):
+        why = f"the reply to request {entry} has a marker that this module cannot read: update the module"
+        raise ColonnadeError("bad_reply", why) from None
+
+
+def _refusal(error, entry):
+    error = error if isinstance(error, dict) else {}
+    code, message = error.get("code"), error.get("message")
+    if code not in MERGER_CODES:
+        return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
+    return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
+
+
+def _refuse_constant(name):
+    raise ValueError(f"{name} is not JSON")
+'''
 
 
 # === lib/connection.py ================================================================================================
-def _lib_connection(__name__):
+_COPIES["colonnade_salt.lib.connection"] = r'''
+"""
+Persistent Redis connections on which every command has a deadline.
+
+The ``redis`` package opens the connection, but its timeouts apply to each read separately, so a slow trickle of bytes
+could block a Salt worker forever. The bridge's two commands therefore use the socket directly.
+"""
+
+import contextlib
+import os
+import queue
+import select
+import threading
+import time
+
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.redis_client import MAX_SERVERS, pool_for, server_key
+
+MAX_REPLY_BYTES = 8 * 1024 * 1024
+
+# Salt forks its workers, and a child must not use its parent's socket.
+_idle = {}
+os.register_at_fork(after_in_child=_idle.clear)
+
+
+@contextlib.contextmanager
+def connected(redis, conf, deadline):
     """
-    Persistent Redis connections on which every command has a deadline.
+    Yield a function that sends a command and returns the response. ``deadline`` is a ``time.monotonic`` value.
 
-    The ``redis`` package opens the connection, but its timeouts apply to each read separately, so a slow trickle of bytes
-    could block a Salt worker forever. The bridge's two commands therefore use the socket directly.
+    Raises ``timeout``, ``redis_unavailable``, ``bad_reply`` or an error from the ``redis`` package. Any error closes
+    the connection, so that the next call consults Sentinel again and never reads a late response.
     """
+    key = server_key(conf)
+    connection = _idle.pop(key, None)
+    if connection is None or connection.was_dropped():
+        connection = in_time(lambda: _Connection(redis, conf), deadline)
+    try:
+        yield lambda *command: connection.call(command, deadline)
+    except BaseException:
+        connection.close()
+        raise
+    if len(_idle) >= MAX_SERVERS:
+        _idle.clear()
+    _idle[key] = connection
 
-    import contextlib
-    import os
-    import queue
-    import select
-    import threading
-    import time
 
-    from colonnade_salt.lib.errors import ColonnadeError
-    from colonnade_salt.lib.redis_client import MAX_SERVERS, pool_for, server_key
+class _Connection:
+    def __init__(self, redis, conf):
+        pool = pool_for(redis, conf)
+        self._refusal = redis.exceptions.ResponseError
+        self._owner = pool.connection_class(**pool.connection_kwargs)
+        self._owner.connect()
+        self._socket = self._owner._sock
+        self._received = bytearray()
 
-    MAX_REPLY_BYTES = 8 * 1024 * 1024
+    def close(self):
+        self._owner.disconnect()
 
-    # Salt forks its workers, and a child must not use its parent's socket.
-    _idle = {}
-    os.register_at_fork(after_in_child=_idle.clear)
+    def was_dropped(self):
+        """Redis never sends unsolicited data, so a readable idle socket means that the connection has closed."""
+        poll = select.poll()
+        poll.register(self._socket, select.POLLIN)
+        return bool(poll.poll(0))
 
-    @contextlib.contextmanager
-    def connected(redis, conf, deadline):
-        """
-        Yield a function that sends a command and returns the response. ``deadline`` is a ``time.monotonic`` value.
-
-        Raises ``timeout``, ``redis_unavailable``, ``bad_reply`` or an error from the ``redis`` package. Any error closes
-        the connection, so that the next call consults Sentinel again and never reads a late response.
-        """
-        key = server_key(conf)
-        connection = _idle.pop(key, None)
-        if connection is None or connection.was_dropped():
-            connection = in_time(lambda: _Connection(redis, conf), deadline)
+    def call(self, command, deadline):
         try:
-            yield lambda *command: connection.call(command, deadline)
-        except BaseException:
-            connection.close()
-            raise
-        if len(_idle) >= MAX_SERVERS:
-            _idle.clear()
-        _idle[key] = connection
-
-    class _Connection:
-        def __init__(self, redis, conf):
-            pool = pool_for(redis, conf)
-            self._refusal = redis.exceptions.ResponseError
-            self._owner = pool.connection_class(**pool.connection_kwargs)
-            self._owner.connect()
-            self._socket = self._owner._sock
-            self._received = bytearray()
-
-        def close(self):
-            self._owner.disconnect()
-
-        def was_dropped(self):
-            """Redis never sends unsolicited data, so a readable idle socket means that the connection has closed."""
-            poll = select.poll()
-            poll.register(self._socket, select.POLLIN)
-            return bool(poll.poll(0))
-
-        def call(self, command, deadline):
-            try:
-                self._socket.settimeout(_seconds_left(deadline))
-                self._socket.sendall(_pack(command))
-                return self._answer(deadline)
-            except TimeoutError:
-                raise _timeout() from None
-            except (OSError, ValueError) as error:
-                raise ColonnadeError("redis_unavailable", f"the connection broke: {type(error).__name__}") from None
-
-        def _answer(self, deadline):
-            """Read one RESP2 value."""
-            while (end := self._received.find(b"\r\n")) < 0:
-                self._receive(deadline)
-            line = self._take(end, deadline)
-            kind, rest = line[:1], line[1:]
-            if kind == b"-":
-                raise self._refusal(rest.decode(errors="replace"))
-            if kind not in (b"$", b"*"):
-                return rest
-            size = int(rest)
-            if size < 0:
-                return None
-            if size > MAX_REPLY_BYTES:
-                raise ColonnadeError("bad_reply", "the reply exceeds the size limit")
-            return self._take(size, deadline) if kind == b"$" else [self._answer(deadline) for _ in range(size)]
-
-        def _take(self, size, deadline):
-            while len(self._received) < size + 2:
-                self._receive(deadline)
-            data = bytes(self._received[:size])
-            del self._received[: size + 2]
-            return data
-
-        def _receive(self, deadline):
             self._socket.settimeout(_seconds_left(deadline))
-            data = self._socket.recv(65_536)
-            if not data:
-                raise ConnectionResetError
-            self._received += data
-
-    def _pack(command):
-        """Encode a command as RESP. The encoder in the ``redis`` package is several times slower."""
-        words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
-        return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
-
-    def _timeout():
-        return ColonnadeError("timeout", "no answer within budget_ms")
-
-    def _seconds_left(deadline):
-        left = deadline - time.monotonic()
-        if left <= 0:
-            raise _timeout()
-        return left
-
-    def in_time(work, deadline):
-        """Return the result of ``work``, or time out. This uses a thread because nothing else can limit a DNS lookup."""
-        results = queue.SimpleQueue()
-
-        def run():
-            try:
-                results.put((work(), None))
-            except BaseException as error:
-                results.put((None, error))
-
-        threading.Thread(target=run, name="colonnade-bridge", daemon=True).start()
-        try:
-            result, error = results.get(timeout=max(0.0, deadline - time.monotonic()))
-        except queue.Empty:
+            self._socket.sendall(_pack(command))
+            return self._answer(deadline)
+        except TimeoutError:
             raise _timeout() from None
-        if error is not None:
-            raise error
-        return result
+        except (OSError, ValueError) as error:
+            raise ColonnadeError("redis_unavailable", f"the connection broke: {type(error).__name__}") from None
 
-    return locals()
+    def _answer(self, deadline):
+        """Read one RESP2 value."""
+        while (end := self._received.find(b"\r\n")) < 0:
+            self._receive(deadline)
+        line = self._take(end, deadline)
+        kind, rest = line[:1], line[1:]
+        if kind == b"-":
+            raise self._refusal(rest.decode(errors="replace"))
+        if kind not in (b"$", b"*"):
+            return rest
+        size = int(rest)
+        if size < 0:
+            return None
+        if size > MAX_REPLY_BYTES:
+            raise ColonnadeError("bad_reply", "the reply exceeds the size limit")
+        return self._take(size, deadline) if kind == b"$" else [self._answer(deadline) for _ in range(size)]
+
+    def _take(self, size, deadline):
+        while len(self._received) < size + 2:
+            self._receive(deadline)
+        data = bytes(self._received[:size])
+        del self._received[: size + 2]
+        return data
+
+    def _receive(self, deadline):
+        self._socket.settimeout(_seconds_left(deadline))
+        data = self._socket.recv(65_536)
+        if not data:
+            raise ConnectionResetError
+        self._received += data
+
+
+def _pack(command):
+    """Encode a command as RESP. The encoder in the ``redis`` package is several times slower."""
+    words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
+
+
+def _timeout():
+    return ColonnadeError("timeout", "no answer within budget_ms")
+
+
+def _seconds_left(deadline):
+    left = deadline - time.monotonic()
+    if left <= 0:
+        raise _timeout()
+    return left
+
+
+def in_time(work, deadline):
+    """Return the result of ``work``, or time out. This uses a thread because nothing else can limit a DNS lookup."""
+    results = queue.SimpleQueue()
+
+    def run():
+        try:
+            results.put((work(), None))
+        except BaseException as error:
+            results.put((None, error))
+
+    threading.Thread(target=run, name="colonnade-bridge", daemon=True).start()
+    try:
+        result, error = results.get(timeout=max(0.0, deadline - time.monotonic()))
+    except queue.Empty:
+        raise _timeout() from None
+    if error is not None:
+        raise error
+    return result
+'''
 
 
 # === lib/errors.py ====================================================================================================
-def _lib_errors(__name__):
-    """The error type shared by all modules."""
+_COPIES["colonnade_salt.lib.errors"] = r'''
+"""The error type shared by all modules."""
 
-    class ColonnadeError(Exception):
-        """An error that is safe to show to a minion. The message is only ``COLONNADE_<CODE>``; ``detail`` is logged."""
 
-        def __init__(self, code, detail=""):
-            super().__init__("COLONNADE_" + code.upper())
-            self.code = code
-            self.detail = detail
+class ColonnadeError(Exception):
+    """An error that is safe to show to a minion. The message is only ``COLONNADE_<CODE>``; ``detail`` is logged."""
 
-    def misconfigured(what):
-        """Return the error for an invalid option or a missing dependency, as described by ``what``."""
-        return ColonnadeError("misconfigured", what)
+    def __init__(self, code, detail=""):
+        super().__init__("COLONNADE_" + code.upper())
+        self.code = code
+        self.detail = detail
 
-    return locals()
+
+def misconfigured(what):
+    """Return the error for an invalid option or a missing dependency, as described by ``what``."""
+    return ColonnadeError("misconfigured", what)
+'''
 
 
 # === lib/explain.py ===================================================================================================
-def _lib_explain(__name__):
-    """
-    Shows where each key in a minion's effective pillar came from.
+_COPIES["colonnade_salt.lib.explain"] = r'''
+"""
+Shows where each key in a minion's effective pillar came from.
 
-    This asks pillar-api which scope won each of Colonnade's keys. It then compiles the pillar once, exactly as the master
-    would, and records what the SLS files, Colonnade and any other external pillars contributed.
-    """
+This asks pillar-api which scope won each of Colonnade's keys. It then compiles the pillar once, exactly as the master
+would, and records what the SLS files, Colonnade and any other external pillars contributed.
+"""
 
-    import salt.loader
-    import salt.pillar
-    import salt.utils.minions
+import salt.loader
+import salt.pillar
+import salt.utils.minions
 
-    from colonnade_salt.lib.api import ApiError, call_api
-    from colonnade_salt.lib.masking import MASK, mask_fields
-    from colonnade_salt.lib.options import MARKER, read_secret, required_options
-    from colonnade_salt.lib.pillar import environments
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.masking import MASK, mask_fields
+from colonnade_salt.lib.options import MARKER, read_secret, required_options
+from colonnade_salt.lib.pillar import environments
 
-    def explain_pillar(opts, minion, pillarenv, saltenv, key):
-        """Implement ``colonnade.explain``. Raises ``ApiError`` or ``misconfigured``."""
-        options = required_options(opts, "master", "api_url", "api_token_file")
-        envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
-        # Ask first, because the files would fail to render for a mistyped id, and Salt would log a traceback for each.
-        answer = _ask_api(options, minion, envs)
-        parts = _compile(opts, minion, pillarenv, saltenv)
-        marker = parts["effective"].get(MARKER)
-        keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
-        if key is not None:
-            # Salt parses arguments as YAML, so a name may arrive as a number.
-            keys = {name: found for name, found in keys.items() if str(name) == str(key)}
-        result = {
-            "minion": minion,
-            "master": options["master"],
-            "pillarenv": answer.get("pillarenv"),
-            "clock": answer.get("clock"),
-            "keys": keys,
-        }
-        # A single-file installation may not include output/colonnade.py.
-        if "colonnade" in salt.loader.outputters(opts):
-            result["outputter"] = "colonnade"
-        if parts["errors"]:
-            result["errors"] = parts["errors"]
-            result["retcode"] = 1
-        elif isinstance(marker, dict) and marker.get("clock") != answer.get("clock"):
-            result["note"] = "pillars changed while this command ran; run it again"
-        return result
 
-    def _ask_api(options, minion, envs):
-        query = {"master": options["master"], "minion_id": minion, "pillarenv": envs}
-        try:
-            answer = call_api(options, read_secret(options, "api_token"), "GET", "/explain", query=query)
-        except ApiError as error:
-            if error.code == "unknown_minion":
-                raise ApiError(f"Colonnade has no minion {minion!r} for this master: check the id") from None
-            raise
-        if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
-            raise ApiError("pillar-api's answer is not an explanation: check the option api_url")
-        return answer
+def explain_pillar(opts, minion, pillarenv, saltenv, key):
+    """Implement ``colonnade.explain``. Raises ``ApiError`` or ``misconfigured``."""
+    options = required_options(opts, "master", "api_url", "api_token_file")
+    envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
+    # Ask first, because the files would fail to render for a mistyped id, and Salt would log a traceback for each.
+    answer = _ask_api(options, minion, envs)
+    parts = _compile(opts, minion, pillarenv, saltenv)
+    marker = parts["effective"].get(MARKER)
+    keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
+    if key is not None:
+        # Salt parses arguments as YAML, so a name may arrive as a number.
+        keys = {name: found for name, found in keys.items() if str(name) == str(key)}
+    result = {
+        "minion": minion,
+        "master": options["master"],
+        "pillarenv": answer.get("pillarenv"),
+        "clock": answer.get("clock"),
+        "keys": keys,
+    }
+    # A single-file installation may not include output/colonnade.py.
+    if "colonnade" in salt.loader.outputters(opts):
+        result["outputter"] = "colonnade"
+    if parts["errors"]:
+        result["errors"] = parts["errors"]
+        result["retcode"] = 1
+    elif isinstance(marker, dict) and marker.get("clock") != answer.get("clock"):
+        result["note"] = "pillars changed while this command ran; run it again"
+    return result
 
-    # --- Compilation -------------------------------------------------------------------------------------------------
 
-    class _RecordingPillar(salt.pillar.Pillar):
-        """Salt's pillar compiler, extended to keep a copy of what each source contributed."""
+def _ask_api(options, minion, envs):
+    query = {"master": options["master"], "minion_id": minion, "pillarenv": envs}
+    try:
+        answer = call_api(options, read_secret(options, "api_token"), "GET", "/explain", query=query)
+    except ApiError as error:
+        if error.code == "unknown_minion":
+            raise ApiError(f"Colonnade has no minion {minion!r} for this master: check the id") from None
+        raise
+    if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
+        raise ApiError("pillar-api's answer is not an explanation: check the option api_url")
+    return answer
 
-        def __init__(self, *args, **kwargs):
-            self.sls = {}
-            self.external = {}
-            super().__init__(*args, **kwargs)
 
-        def render_pillar(self, *args, **kwargs):
-            pillar, errors = super().render_pillar(*args, **kwargs)
-            self.sls = _copy(pillar)
-            return pillar, errors
+# --- Compilation -------------------------------------------------------------------------------------------------
 
-        def _external_pillar_data(self, pillar, val, key):
-            data = super()._external_pillar_data(pillar, val, key)
-            if isinstance(data, dict):
-                self.external.setdefault(key, {}).update(_copy(data))
-            return data
 
-    def _copy(value):
-        if isinstance(value, dict):
-            return {key: _copy(item) for key, item in value.items()}
-        return [_copy(item) for item in value] if isinstance(value, list) else value
+class _RecordingPillar(salt.pillar.Pillar):
+    """Salt's pillar compiler, extended to keep a copy of what each source contributed."""
 
-    def _compile(opts, minion, pillarenv, saltenv):
-        """Compile the effective pillar and its parts, bypassing the cache, which may be older than the explanation."""
-        found, grains, _ = salt.utils.minions.get_minion_data(minion, opts)
-        # If the minion data cache is off, the id is the only grain that is known here.
-        grains = {**(grains or {"fqdn": minion}), "id": minion}
-        compiler = _RecordingPillar(opts, grains, found or minion, saltenv, pillarenv=pillarenv)
-        effective = compiler.compile_pillar()
-        return {
-            "effective": effective,
-            "sls": compiler.sls,
-            "colonnade": compiler.external.get("colonnade", {}),
-            "others": {name: data for name, data in compiler.external.items() if name != "colonnade"},
-            "errors": [str(error) for error in effective.get("_errors", [])],
-        }
+    def __init__(self, *args, **kwargs):
+        self.sls = {}
+        self.external = {}
+        super().__init__(*args, **kwargs)
 
-    # --- The explanation ----------------------------------------------------------------------------------------------
+    def render_pillar(self, *args, **kwargs):
+        pillar, errors = super().render_pillar(*args, **kwargs)
+        self.sls = _copy(pillar)
+        return pillar, errors
 
-    def _explain_keys(parts, scopes):
-        names = [name for name in parts["effective"] if name not in ("_errors", MARKER)]
-        return {name: _explain_key(name, parts, scopes.get(name)) for name in sorted(names, key=str)}
+    def _external_pillar_data(self, pillar, val, key):
+        data = super()._external_pillar_data(pillar, val, key)
+        if isinstance(data, dict):
+            self.external.setdefault(key, {}).update(_copy(data))
+        return data
 
-    def _explain_key(name, parts, scope):
-        value = parts["effective"][name]
-        sources = [source for source in ("sls", "colonnade") if name in parts[source]]
-        sources += [f"ext_pillar {other}" for other in sorted(parts["others"]) if name in parts["others"][other]]
-        # If pillar-api didn't explain one of Colonnade's keys, it could be a secret that was just created.
-        secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
-        entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
-        if secret and scope is not None and "fields" in scope:
-            entry["value"] = mask_fields(value, parts["colonnade"][name], scope["fields"])
-        if len(sources) > 1:
-            entry["merged"] = _explain_merge(name, value, parts, sources)
-        if scope is not None and "colonnade" in sources:
-            entry["winner"] = scope.get("winner")
-            entry["overrode"] = scope.get("overrode", [])
-            entry.update({field: scope[field] for field in ("merge", "paths") if field in scope})
-        return entry
 
-    def _explain_merge(name, value, parts, sources):
-        """For a key with several sources, compare values to work out which source supplied each nested path."""
-        by_source = {source: _leaves(_part(parts, source)[name], str(name)) for source in sources}
-        merged = {source: [] for source in sources}
-        for path, leaf in _leaves(value, str(name)).items():
-            for source in reversed(sources):
-                if path in by_source[source] and by_source[source][path] == leaf:
-                    merged[source].append(path)
-                    break
-            else:
-                merged.setdefault("mixed", []).append(path)
-        return {source: paths for source, paths in merged.items() if paths}
+def _copy(value):
+    if isinstance(value, dict):
+        return {key: _copy(item) for key, item in value.items()}
+    return [_copy(item) for item in value] if isinstance(value, list) else value
 
-    def _part(parts, source):
-        return parts[source] if source in ("sls", "colonnade") else parts["others"][source.removeprefix("ext_pillar ")]
 
-    def _leaves(value, path):
-        if isinstance(value, dict) and value:
-            return {inner: leaf for key, item in value.items() for inner, leaf in _leaves(item, f"{path}:{key}").items()}
-        return {path: value}
+def _compile(opts, minion, pillarenv, saltenv):
+    """Compile the effective pillar and its parts, bypassing the cache, which may be older than the explanation."""
+    found, grains, _ = salt.utils.minions.get_minion_data(minion, opts)
+    # If the minion data cache is off, the id is the only grain that is known here.
+    grains = {**(grains or {"fqdn": minion}), "id": minion}
+    compiler = _RecordingPillar(opts, grains, found or minion, saltenv, pillarenv=pillarenv)
+    effective = compiler.compile_pillar()
+    return {
+        "effective": effective,
+        "sls": compiler.sls,
+        "colonnade": compiler.external.get("colonnade", {}),
+        "others": {name: data for name, data in compiler.external.items() if name != "colonnade"},
+        "errors": [str(error) for error in effective.get("_errors", [])],
+    }
 
-    return locals()
+
+# --- The explanation ----------------------------------------------------------------------------------------------
+
+
+def _explain_keys(parts, scopes):
+    names = [name for name in parts["effective"] if name not in ("_errors", MARKER)]
+    return {name: _explain_key(name, parts, scopes.get(name)) for name in sorted(names, key=str)}
+
+
+def _explain_key(name, parts, scope):
+    value = parts["effective"][name]
+    sources = [source for source in ("sls", "colonnade") if name in parts[source]]
+    sources += [f"ext_pillar {other}" for other in sorted(parts["others"]) if name in parts["others"][other]]
+    # If pillar-api didn't explain one of Colonnade's keys, it could be a secret that was just created.
+    secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
+    entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
+    if secret and scope is not None and "fields" in scope:
+        entry["value"] = mask_fields(value, parts["colonnade"][name], scope["fields"])
+    if len(sources) > 1:
+        entry["merged"] = _explain_merge(name, value, parts, sources)
+    if scope is not None and "colonnade" in sources:
+        entry["winner"] = scope.get("winner")
+        entry["overrode"] = scope.get("overrode", [])
+        entry.update({field: scope[field] for field in ("merge", "paths") if field in scope})
+    return entry
+
+
+def _explain_merge(name, value, parts, sources):
+    """For a key with several sources, compare values to work out which source supplied each nested path."""
+    by_source = {source: _leaves(_part(parts, source)[name], str(name)) for source in sources}
+    merged = {source: [] for source in sources}
+    for path, leaf in _leaves(value, str(name)).items():
+        for source in reversed(sources):
+            if path in by_source[source] and by_source[source][path] == leaf:
+                merged[source].append(path)
+                break
+        else:
+            merged.setdefault("mixed", []).append(path)
+    return {source: paths for source, paths in merged.items() if paths}
+
+
+def _part(parts, source):
+    return parts[source] if source in ("sls", "colonnade") else parts["others"][source.removeprefix("ext_pillar ")]
+
+
+def _leaves(value, path):
+    if isinstance(value, dict) and value:
+        return {inner: leaf for key, item in value.items() for inner, leaf in _leaves(item, f"{path}:{key}").items()}
+    return {path: value}
+'''
 
 
 # === lib/files.py =====================================================================================================
-def _lib_files(__name__):
-    """Reads the files that options name, and says why one can't be used. The official packages don't run Salt as root."""
+_COPIES["colonnade_salt.lib.files"] = r'''
+"""Reads the files that options name, and says why one can't be used. The official packages don't run Salt as root."""
 
-    import os
-    import pwd
-    import re
-    import stat
+import os
+import pwd
+import re
+import stat
 
-    from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.errors import misconfigured
 
-    _LIKE_A_SECRET = re.compile(r"[\w+=-]{24}")
+_LIKE_A_SECRET = re.compile(r"[\w+=-]{24}")
 
-    def read_private_file(path: str | os.PathLike, what: str) -> str:
-        """Return the first line of a file that only its owner may read. Raises ``misconfigured``, naming it as ``what``."""
-        try:
-            with open(path, "rb", buffering=0) as file:
-                mode = os.fstat(file.fileno()).st_mode
-                text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
-        except (OSError, UnicodeDecodeError) as error:
-            raise misconfigured(unreadable(what, path, error)) from None
-        if stat.S_IMODE(mode) & 0o077:
-            raise misconfigured(f"{what} is accessible to other users: run chmod 0600 {path}")
-        if not text:
-            raise misconfigured(f"{what} is empty: {path}")
-        return text
 
-    def require_readable(path: str, what: str) -> None:
-        """Raise ``misconfigured`` for a file that a library would fail to open, because its error would name no path."""
-        try:
-            open(path, "rb", buffering=0).close()
-        except OSError as error:
-            raise misconfigured(unreadable(what, path, error)) from None
+def read_private_file(path: str | os.PathLike, what: str) -> str:
+    """Return the first line of a file that only its owner may read. Raises ``misconfigured``, naming it as ``what``."""
+    try:
+        with open(path, "rb", buffering=0) as file:
+            mode = os.fstat(file.fileno()).st_mode
+            text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
+    except (OSError, UnicodeDecodeError) as error:
+        raise misconfigured(unreadable(what, path, error)) from None
+    if stat.S_IMODE(mode) & 0o077:
+        raise misconfigured(f"{what} is accessible to other users: run chmod 0600 {path}")
+    if not text:
+        raise misconfigured(f"{what} is empty: {path}")
+    return text
 
-    def is_missing(path: str) -> bool:
-        """Unlike ``os.path.exists``, this doesn't mistake a file in a forbidden folder for a missing one."""
-        try:
-            os.stat(path)
-        except OSError as error:
-            return isinstance(error, FileNotFoundError)
-        return False
 
-    def unreadable(what: str, path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
-        """Return the message for a file that cannot be read."""
-        return f"{what} cannot be read: {describe_fault(path, error)}"
+def require_readable(path: str, what: str) -> None:
+    """Raise ``misconfigured`` for a file that a library would fail to open, because its error would name no path."""
+    try:
+        open(path, "rb", buffering=0).close()
+    except OSError as error:
+        raise misconfigured(unreadable(what, path, error)) from None
 
-    def describe_fault(path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
-        """Name the path, the cause and the user."""
-        if not os.path.isabs(path) and _LIKE_A_SECRET.search(str(path)) and not os.path.lexists(path):
-            return "there is no such file, and its name looks like a secret: give the path of a file that contains it"
-        cause = error.strerror if isinstance(error, OSError) else "Not a text file"
-        advice = ", who needs access to it and to its folders" if isinstance(error, PermissionError) else ""
-        return f"{path}: {cause} (Salt runs as the user {_user()}{advice})"
 
-    def describe_unexpected(error: Exception) -> str:
-        """Describe an error without its message, which could contain a secret."""
-        if isinstance(error, OSError) and isinstance(error.filename, str):
-            return describe_fault(error.filename, error)
-        return f"unexpected {type(error).__name__}"
+def is_missing(path: str) -> bool:
+    """Unlike ``os.path.exists``, this doesn't mistake a file in a forbidden folder for a missing one."""
+    try:
+        os.stat(path)
+    except OSError as error:
+        return isinstance(error, FileNotFoundError)
+    return False
 
-    def _user() -> str:
-        try:
-            return pwd.getpwuid(os.geteuid()).pw_name
-        except KeyError:
-            return str(os.geteuid())
 
-    return locals()
+def unreadable(what: str, path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
+    """Return the message for a file that cannot be read."""
+    return f"{what} cannot be read: {describe_fault(path, error)}"
+
+
+def describe_fault(path: str | os.PathLike, error: OSError | UnicodeDecodeError) -> str:
+    """Name the path, the cause and the user."""
+    if not os.path.isabs(path) and _LIKE_A_SECRET.search(str(path)) and not os.path.lexists(path):
+        return "there is no such file, and its name looks like a secret: give the path of a file that contains it"
+    cause = error.strerror if isinstance(error, OSError) else "Not a text file"
+    advice = ", who needs access to it and to its folders" if isinstance(error, PermissionError) else ""
+    return f"{path}: {cause} (Salt runs as the user {_user()}{advice})"
+
+
+def describe_unexpected(error: Exception) -> str:
+    """Describe an error without its message, which could contain a secret."""
+    if isinstance(error, OSError) and isinstance(error.filename, str):
+        return describe_fault(error.filename, error)
+    return f"unexpected {type(error).__name__}"
+
+
+def _user() -> str:
+    try:
+        return pwd.getpwuid(os.geteuid()).pw_name
+    except KeyError:
+        return str(os.geteuid())
+'''
 
 
 # === lib/fleet.py =====================================================================================================
-def _lib_fleet(__name__):
-    """Runner helpers that collect grains from minions, send inventories and report progress."""
+_COPIES["colonnade_salt.lib.fleet"] = r'''
+"""Runner helpers that collect grains from minions, send inventories and report progress."""
 
-    import fnmatch
-    import json
-    import os
-    import pathlib
-    import sys
-    import time
+import fnmatch
+import json
+import os
+import pathlib
+import sys
+import time
 
-    import salt.client
-    import salt.exceptions
-    import salt.utils.minions
+import salt.client
+import salt.exceptions
+import salt.utils.minions
 
-    from colonnade_salt.lib.api import ApiError
-    from colonnade_salt.lib.errors import misconfigured
-    from colonnade_salt.lib.files import unreadable
-    from colonnade_salt.lib.inventory import facts_of, send_inventory
-    from colonnade_salt.lib.options import required_options
+from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import unreadable
+from colonnade_salt.lib.inventory import facts_of, send_inventory
+from colonnade_salt.lib.options import required_options
 
-    # pillar-api answers 409 if a protection holds the inventory.
-    _FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
+# pillar-api answers 409 if a protection holds the inventory.
+_FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
 
-    def accepted_minions(opts, glob="*"):
-        """Return the sorted ids of the minions whose keys the master has accepted."""
-        return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
 
-    def ask_minions(opts, minions, function, *args):
-        """Run a function on the minions and return the results by id, omitting any that fail or don't respond."""
-        if not minions:
-            return {}
-        say(f"running {' '.join([function, *args])} on {quantity(len(minions), 'minion')}")
+def accepted_minions(opts, glob="*"):
+    """Return the sorted ids of the minions whose keys the master has accepted."""
+    return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
+
+
+def ask_minions(opts, minions, function, *args):
+    """Run a function on the minions and return the results by id, omitting any that fail or don't respond."""
+    if not minions:
+        return {}
+    say(f"running {' '.join([function, *args])} on {quantity(len(minions), 'minion')}")
+    try:
+        with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
+            answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
+    except salt.exceptions.SaltClientError:
+        say("salt-master is not responding: check that it is running")
+        return {}
+    answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
+    return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
+
+
+def read_hosts(file, is_wanted):
+    """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
+    advice = "write it with salt-ssh '*' grains.items --static --out=json"
+    path = os.path.expanduser(str(file))
+    try:
+        hosts = dict(json.loads(pathlib.Path(path).read_bytes()))
+    except OSError as error:
+        raise misconfigured(unreadable("the hosts= file", path, error)) from None
+    except (TypeError, ValueError):
+        raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
+    hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
+    for host, grains in hosts.items():
+        if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
+            raise misconfigured(f"the hosts= file has no grains for {host}: {advice}, or leave that host out")
+    return hosts
+
+
+def send_inventories(opts, glob, hosts=None, cached=False):
+    """Implement ``colonnade.inventory``. Raises ``misconfigured``, or ``ApiError`` if no one minion is the cause."""
+    options = required_options(opts, "master", "api_url", "inventory_token_file")
+    if not isinstance(cached, bool):
+        raise misconfigured("cached must be True or False")
+    if hosts is None:
+        minions = accepted_minions(opts, glob)
+        grains = _cached_grains(opts, minions) if cached else ask_minions(opts, minions, "grains.items")
+    else:
+        minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
+    why = "no cached grains" if cached else "no response: to send its cached grains, add cached=True"
+    failed = {minion: why for minion in minions if minion not in grains}
+    for minion in counted("tried", sorted(grains), len(grains)):
         try:
-            with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
-                answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
-        except salt.exceptions.SaltClientError:
-            say("salt-master is not responding: check that it is running")
-            return {}
-        answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
-        return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
+            send_inventory(options, minion, facts_of(grains[minion], options))
+        except ApiError as error:
+            if error.status not in _FAULTS_OF_ONE_MINION:
+                raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
+            failed[minion] = error.problem.get("detail", str(error))
+    return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
 
-    def read_hosts(file, is_wanted):
-        """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
-        advice = "write it with salt-ssh '*' grains.items --static --out=json"
-        path = os.path.expanduser(str(file))
-        try:
-            hosts = dict(json.loads(pathlib.Path(path).read_bytes()))
-        except OSError as error:
-            raise misconfigured(unreadable("the hosts= file", path, error)) from None
-        except (TypeError, ValueError):
-            raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
-        hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
-        for host, grains in hosts.items():
-            if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
-                raise misconfigured(f"the hosts= file has no grains for {host}: {advice}, or leave that host out")
-        return hosts
 
-    def send_inventories(opts, glob, hosts=None, cached=False):
-        """Implement ``colonnade.inventory``. Raises ``misconfigured``, or ``ApiError`` if no one minion is the cause."""
-        options = required_options(opts, "master", "api_url", "inventory_token_file")
-        if not isinstance(cached, bool):
-            raise misconfigured("cached must be True or False")
-        if hosts is None:
-            minions = accepted_minions(opts, glob)
-            grains = _cached_grains(opts, minions) if cached else ask_minions(opts, minions, "grains.items")
-        else:
-            minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
-        why = "no cached grains" if cached else "no response: to send its cached grains, add cached=True"
-        failed = {minion: why for minion in minions if minion not in grains}
-        for minion in counted("tried", sorted(grains), len(grains)):
-            try:
-                send_inventory(options, minion, facts_of(grains[minion], options))
-            except ApiError as error:
-                if error.status not in _FAULTS_OF_ONE_MINION:
-                    raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
-                failed[minion] = error.problem.get("detail", str(error))
-        return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
+def _cached_grains(opts: dict, minions: list[str]) -> dict[str, dict]:
+    found = {minion: salt.utils.minions.get_minion_data(minion, opts)[1] for minion in minions}
+    return {minion: grains for minion, grains in found.items() if grains}
 
-    def _cached_grains(opts: dict, minions: list[str]) -> dict[str, dict]:
-        found = {minion: salt.utils.minions.get_minion_data(minion, opts)[1] for minion in minions}
-        return {minion: grains for minion, grains in found.items() if grains}
 
-    def say(text):
-        """Show progress on standard error."""
-        print(f"colonnade: {text}", file=sys.stderr, flush=True)
+def say(text):
+    """Show progress on standard error."""
+    print(f"colonnade: {text}", file=sys.stderr, flush=True)
 
-    def quantity(count, noun):
-        """Format a count, as in ``1 minion`` or ``2 minions``."""
-        return f"{count} {noun}{'' if count == 1 else 's'}"
 
-    def counted(what, items, total, noun="minion"):
-        """Yield the items, and show the count every few seconds and at the end."""
-        shown = time.monotonic()
-        for done, item in enumerate(items, 1):
-            yield item
-            if done == total or time.monotonic() - shown > 3:
-                say(f"{what} {done} of {quantity(total, noun)}")
-                shown = time.monotonic()
+def quantity(count, noun):
+    """Format a count, as in ``1 minion`` or ``2 minions``."""
+    return f"{count} {noun}{'' if count == 1 else 's'}"
 
-    return locals()
+
+def counted(what, items, total, noun="minion"):
+    """Yield the items, and show the count every few seconds and at the end."""
+    shown = time.monotonic()
+    for done, item in enumerate(items, 1):
+        yield item
+        if done == total or time.monotonic() - shown > 3:
+            say(f"{what} {done} of {quantity(total, noun)}")
+            shown = time.monotonic()
+'''
 
 
 # === lib/inventory.py =================================================================================================
-def _lib_inventory(__name__):
-    """Builds a minion's inventory from its grains, for use by membership rules."""
+_COPIES["colonnade_salt.lib.inventory"] = r'''
+"""Builds a minion's inventory from its grains, for use by membership rules."""
 
-    import contextlib
-    import hashlib
-    import ipaddress
-    import json
-    import logging
-    import pathlib
-    import re
-    import time
+import contextlib
+import hashlib
+import ipaddress
+import json
+import logging
+import pathlib
+import re
+import time
 
-    from colonnade_salt.lib.api import ApiError, call_api
-    from colonnade_salt.lib.connection import in_time
-    from colonnade_salt.lib.errors import ColonnadeError
-    from colonnade_salt.lib.options import read_secret
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.connection import in_time
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.options import read_secret
 
-    log = logging.getLogger(__name__)
+log = logging.getLogger(__name__)
 
-    # Other grains may contain secrets, so they are sent only if inventory_grains lists them.
-    STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
-    STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
-    MAX_ITEMS = 64
-    # Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
-    RESEND_AFTER_S = 86_400
-    # The note of a salt-ssh host whose inventory Colonnade did not replace.
-    _KEPT = "kept"
-    _KEPT_WARNING = (
-        "Colonnade: the salt-ssh host %r keeps its pillar, but its inventory is missing or out of date, so rules don't see "
-        "its grains. To send them, which may change the pillar, save the output of salt-ssh %r grains.items --static "
-        "--out=json, and run salt-run colonnade.inventory hosts=FILE"
-    )
-    _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
+# Other grains may contain secrets, so they are sent only if inventory_grains lists them.
+STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
+STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
+MAX_ITEMS = 64
+# Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
+RESEND_AFTER_S = 86_400
+# The note of a salt-ssh host whose inventory Colonnade did not replace.
+_KEPT = "kept"
+_KEPT_WARNING = (
+    "Colonnade: the salt-ssh host %r keeps its pillar, but its inventory is missing or out of date, so rules don't see "
+    "its grains. To send them, which may change the pillar, save the output of salt-ssh %r grains.items --static "
+    "--out=json, and run salt-run colonnade.inventory hosts=FILE"
+)
+_LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
-    def sent_grains(options):
-        """Return the names of the grains that are sent in ``properties.grains``."""
-        return (*STANDARD_GRAINS, *options.get("inventory_grains", ()))
 
-    def facts_of(grains, options):
-        """Return the inventory's fields, omitting any value that a field can't hold."""
+def sent_grains(options):
+    """Return the names of the grains that are sent in ``properties.grains``."""
+    return (*STANDARD_GRAINS, *options.get("inventory_grains", ()))
 
-        def lines(**fields):
-            texts = {field: str(grains.get(grain) or "") for field, grain in fields.items()}
-            return {field: text for field, text in texts.items() if _LINE.match(text)}
 
-        roles = [str(role) for role in as_list(grains.get("roles"))]
-        ips = [ip for ip in as_list(grains.get("ipv4")) + as_list(grains.get("ipv6")) if _is_reachable(ip)]
-        chosen = {name: grains[name] for name in sent_grains(options) if name in grains}
-        return {
-            **lines(hostname="fqdn"),
-            "os": lines(name="os", version="osrelease", service_pack="osservicepack", string="osfinger"),
-            "ips": ips[:MAX_ITEMS],
-            "agent_type": "salt",
-            "roles": [role for role in roles if _LINE.match(role) and "," not in role][:MAX_ITEMS],
-            "properties": {"grains": json.loads(json.dumps(chosen, default=str))},
-        }
+def facts_of(grains, options):
+    """Return the inventory's fields, omitting any value that a field can't hold."""
 
-    def as_list(value):
-        """Normalize a grain, which may be a list, a single value or None, to a list."""
-        return list(value) if isinstance(value, (list, tuple)) else [] if value is None else [value]
+    def lines(**fields):
+        texts = {field: str(grains.get(grain) or "") for field, grain in fields.items()}
+        return {field: text for field, text in texts.items() if _LINE.match(text)}
 
-    def _is_reachable(text):
-        try:
-            address = ipaddress.ip_address(str(text))
-        except ValueError:
-            return False
-        return not (address.is_loopback or address.is_link_local or "%" in text)
+    roles = [str(role) for role in as_list(grains.get("roles"))]
+    ips = [ip for ip in as_list(grains.get("ipv4")) + as_list(grains.get("ipv6")) if _is_reachable(ip)]
+    chosen = {name: grains[name] for name in sent_grains(options) if name in grains}
+    return {
+        **lines(hostname="fqdn"),
+        "os": lines(name="os", version="osrelease", service_pack="osservicepack", string="osfinger"),
+        "ips": ips[:MAX_ITEMS],
+        "agent_type": "salt",
+        "roles": [role for role in roles if _LINE.match(role) and "," not in role][:MAX_ITEMS],
+        "properties": {"grains": json.loads(json.dumps(chosen, default=str))},
+    }
 
-    def send_inventory(options, minion, facts, only_new=False):
-        """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
-        body = {"master": options["master"], "minion_id": minion, **facts}
-        query = {"only_new": "true"} if only_new else None
-        call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
 
-    def send_for_minion(opts, options, minion, deadline):
-        """
-        Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
+def as_list(value):
+    """Normalize a grain, which may be a list, a single value or None, to a list."""
+    return list(value) if isinstance(value, (list, tuple)) else [] if value is None else [value]
 
-        Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
-        """
-        grains = opts.get("grains") or {}
-        # A runner's grains are synthetic or come from a cache.
-        if opts.get("__cli") != "salt-run" and "saltversion" in grains:
-            note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
-            _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
 
-    def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
-        """
-        Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+def _is_reachable(text):
+    try:
+        address = ipaddress.ip_address(str(text))
+    except ValueError:
+        return False
+    return not (address.is_loopback or address.is_link_local or "%" in text)
 
-        Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
-        """
-        # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
-        note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
-        facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
-        if noted not in (None, _KEPT):
-            _send_if_changed(note, options, host, facts, deadline)
-            return True
-        try:
-            _send_in_time(options, host, facts, deadline, only_new=True)
-        except (ApiError, ColonnadeError) as error:
-            if error.code == "already_exists":
-                note.write(_KEPT)
-                log.warning(_KEPT_WARNING, host, host)
-            elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
-                log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
-            elif noted == _KEPT:
-                log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
-            else:
-                raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-            return False
-        note.write(_digest(facts))
+
+def send_inventory(options, minion, facts, only_new=False):
+    """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
+    body = {"master": options["master"], "minion_id": minion, **facts}
+    query = {"only_new": "true"} if only_new else None
+    call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+
+
+def send_for_minion(opts, options, minion, deadline):
+    """
+    Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
+
+    Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
+    """
+    grains = opts.get("grains") or {}
+    # A runner's grains are synthetic or come from a cache.
+    if opts.get("__cli") != "salt-run" and "saltversion" in grains:
+        note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
+        _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
+
+
+def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
+    """
+    Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+
+    Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
+    """
+    # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
+    note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
+    facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
+    if noted not in (None, _KEPT):
+        _send_if_changed(note, options, host, facts, deadline)
         return True
+    try:
+        _send_in_time(options, host, facts, deadline, only_new=True)
+    except (ApiError, ColonnadeError) as error:
+        if error.code == "already_exists":
+            note.write(_KEPT)
+            log.warning(_KEPT_WARNING, host, host)
+        elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
+            log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
+        elif noted == _KEPT:
+            log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
+        else:
+            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+        return False
+    note.write(_digest(facts))
+    return True
 
-    def _send_if_changed(note, options, minion, facts, deadline):
-        noted = note.read()
-        is_known = noted == _digest(facts)
-        if is_known and note.is_recent():
-            return
-        if noted and not is_known:
-            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
-            note.write("")
-        try:
-            _send_in_time(options, minion, facts, deadline)
-        except (ApiError, ColonnadeError) as error:
-            if not is_known:
-                raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-            log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
-        note.write(_digest(facts))
 
-    def _send_in_time(options, minion, facts, deadline, **how):
-        # Leave half of the budget for the pillar.
-        in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
+def _send_if_changed(note, options, minion, facts, deadline):
+    noted = note.read()
+    is_known = noted == _digest(facts)
+    if is_known and note.is_recent():
+        return
+    if noted and not is_known:
+        # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
+        note.write("")
+    try:
+        _send_in_time(options, minion, facts, deadline)
+    except (ApiError, ColonnadeError) as error:
+        if not is_known:
+            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
+        log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
+    note.write(_digest(facts))
 
-    def _why_not_stored(error):
-        return f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
 
-    class _Note:
-        """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
+def _send_in_time(options, minion, facts, deadline, **how):
+    # Leave half of the budget for the pillar.
+    in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
 
-        def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
-            self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
 
-        def read(self) -> str | None:
-            with contextlib.suppress(OSError, ValueError):
-                return self._file.read_text()
-            return None
+def _why_not_stored(error):
+    return f"the inventory was not stored: {error.with_detail() if isinstance(error, ApiError) else error.detail}"
 
-        def is_recent(self) -> bool:
-            with contextlib.suppress(OSError):
-                return time.time() - self._file.stat().st_mtime < RESEND_AFTER_S
-            return False
 
-        def write(self, text: str) -> None:
-            with contextlib.suppress(OSError):
-                self._file.parent.mkdir(mode=0o700, exist_ok=True)
-                self._file.write_text(text)
+class _Note:
+    """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
 
-    def _digest(value):
-        return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
+    def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
+        self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
 
-    return locals()
+    def read(self) -> str | None:
+        with contextlib.suppress(OSError, ValueError):
+            return self._file.read_text()
+        return None
+
+    def is_recent(self) -> bool:
+        with contextlib.suppress(OSError):
+            return time.time() - self._file.stat().st_mtime < RESEND_AFTER_S
+        return False
+
+    def write(self, text: str) -> None:
+        with contextlib.suppress(OSError):
+            self._file.parent.mkdir(mode=0o700, exist_ok=True)
+            self._file.write_text(text)
+
+
+def _digest(value):
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
+'''
 
 
 # === lib/masking.py ===================================================================================================
-def _lib_masking(__name__):
-    """Masks the secret fields in a value that Salt compiled, using pillar-api's description of each field."""
+_COPIES["colonnade_salt.lib.masking"] = r'''
+"""Masks the secret fields in a value that Salt compiled, using pillar-api's description of each field."""
 
-    import re
+import re
 
-    from colonnade_salt.lib.outline import from_outline, write_key, write_step
+from colonnade_salt.lib.outline import from_outline, write_key, write_step
 
-    MASK = "*******"
+MASK = "*******"
 
-    def mask_fields(value, ours, fields):
-        """
-        Return ``value`` with its secrets masked.
 
-        ``ours`` is the part of the value that came from Colonnade, and ``fields`` comes from pillar-api's explanation. A
-        part of ``ours`` is shown only if pillar-api shows the same value. The two can differ, because a generation may
-        still deliver a secret where the current outline has a plain field.
-        """
-        told = {tuple(re.findall(r"(?:[^:\\]|\\.)+", field["path"], re.S)): field["value"] for field in fields}
-        known = {path[:length] for path in told for length in range(len(path) + 1)}
+def mask_fields(value, ours, fields):
+    """
+    Return ``value`` with its secrets masked.
 
-        def as_told(part, path):
-            if path in told:
-                return told[path]
-            steps = part if isinstance(part, dict) else range(len(part)) if isinstance(part, list) else ()
-            paths = {step: (*path, write_step(_step_of(part, step))) for step in steps}
-            if not paths or not known.issuperset(paths.values()):
-                return MASK
-            members = {_step_of(part, step): as_told(part[step], inner) for step, inner in paths.items()}
-            return members if isinstance(part, dict) else list(members.values())
+    ``ours`` is the part of the value that came from Colonnade, and ``fields`` comes from pillar-api's explanation. A
+    part of ``ours`` is shown only if pillar-api shows the same value. The two can differ, because a generation may
+    still deliver a secret where the current outline has a plain field.
+    """
+    told = {tuple(re.findall(r"(?:[^:\\]|\\.)+", field["path"], re.S)): field["value"] for field in fields}
+    known = {path[:length] for path in told for length in range(len(path) + 1)}
 
-        try:
-            return _mask(value, ours, from_outline(as_told(ours, ())))
-        except ValueError:
+    def as_told(part, path):
+        if path in told:
+            return told[path]
+        steps = part if isinstance(part, dict) else range(len(part)) if isinstance(part, list) else ()
+        paths = {step: (*path, write_step(_step_of(part, step))) for step in steps}
+        if not paths or not known.issuperset(paths.values()):
             return MASK
+        members = {_step_of(part, step): as_told(part[step], inner) for step, inner in paths.items()}
+        return members if isinstance(part, dict) else list(members.values())
 
-    def _step_of(container, step):
-        return write_key(step) if isinstance(container, dict) else step
+    try:
+        return _mask(value, ours, from_outline(as_told(ours, ())))
+    except ValueError:
+        return MASK
 
-    def _mask(value, ours, told):
-        if all(isinstance(one, dict) for one in (value, ours, told)) and ours.keys() <= told.keys():
-            return {key: _mask(item, ours[key], told[key]) if key in ours else item for key, item in value.items()}
-        if isinstance(ours, list) and isinstance(told, list) and value == ours and len(ours) == len(told):
-            return [_mask(item, item, shown) for item, shown in zip(ours, told, strict=True)]
-        return value if ours == told else MASK
 
-    return locals()
+def _step_of(container, step):
+    return write_key(step) if isinstance(container, dict) else step
+
+
+def _mask(value, ours, told):
+    if all(isinstance(one, dict) for one in (value, ours, told)) and ours.keys() <= told.keys():
+        return {key: _mask(item, ours[key], told[key]) if key in ours else item for key, item in value.items()}
+    if isinstance(ours, list) and isinstance(told, list) and value == ours and len(ours) == len(told):
+        return [_mask(item, item, shown) for item, shown in zip(ours, told, strict=True)]
+    return value if ours == told else MASK
+'''
 
 
 # === lib/options.py ===================================================================================================
-def _lib_options(__name__):
-    """Reads and validates the options in the master's configuration and the files that they refer to."""
+_COPIES["colonnade_salt.lib.options"] = r'''
+"""Reads and validates the options in the master's configuration and the files that they refer to."""
 
-    import json
-    import logging
-    import os
-    import re
-    import time
+import json
+import logging
+import os
+import re
+import time
 
-    from colonnade_salt.lib.errors import misconfigured
-    from colonnade_salt.lib.files import read_private_file, require_readable, unreadable
+from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import read_private_file, require_readable, unreadable
 
-    log = logging.getLogger(__name__)
+log = logging.getLogger(__name__)
 
-    MARKER = "colonnade"
-    _MASTER = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
-    _BRIDGE_KEY = re.compile(r"[A-Za-z0-9+/]{43}=\Z")
-    _TOKEN = re.compile(r"[A-Za-z0-9._~+/=-]{1,8192}\Z")
+MARKER = "colonnade"
+_MASTER = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
+_BRIDGE_KEY = re.compile(r"[A-Za-z0-9+/]{43}=\Z")
+_TOKEN = re.compile(r"[A-Za-z0-9._~+/=-]{1,8192}\Z")
 
-    def is_text(value):
-        return isinstance(value, str) and value != ""
 
-    def _integer(low, high):
-        return lambda value: type(value) is int and low <= value <= high
+def is_text(value):
+    return isinstance(value, str) and value != ""
 
-    def _flag(value):
-        return isinstance(value, bool)
 
-    _TLS_OPTIONS = {"ca": is_text, "cert": is_text, "key": is_text, "server_name": is_text}
-    _BREAKER_OPTIONS = {"failures": _integer(1, 1000), "cooldown_ms": _integer(100, 600_000)}
-    _SENTINEL_OPTIONS = {
-        "hosts": lambda value: isinstance(value, list) and value and all(parse_address(host) for host in value),
-        "service": is_text,
-        "username": is_text,
-        "password": is_text,
-        "password_file": is_text,
-        "tls": _flag,
-    }
-    _OPTIONS = {
-        "master": lambda value: isinstance(value, str) and _MASTER.match(value),
-        "host": is_text,
-        "port": _integer(1, 65535),
-        "unix_socket": is_text,
-        "username": is_text,
-        "password": is_text,
-        "password_file": is_text,
-        "token": is_text,
-        "token_file": is_text,
-        "identity_file": is_text,
-        # Only the identity engine reads this.
-        "enrol_token_file": is_text,
-        "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
-        "pillarenv": is_text,
-        "budget_ms": _integer(200, 10_000),
-        "max_queue": _integer(1, 1_000_000),
-        "allow_pillar_cache": _flag,
-        "tls": lambda value: _flag(value) or isinstance(value, dict),
-        "sentinel": lambda value: isinstance(value, dict),
-        "breaker": lambda value: isinstance(value, dict),
-        # For pillar-api.
-        "api_url": is_text,
-        "api_token_file": is_text,
-        "inventory_token_file": is_text,
-        "inventory_grains": lambda value: isinstance(value, list) and all(map(is_text, value)),
-        "api_ca": is_text,
-        "api_insecure_http": _flag,
-    }
-    _DEFAULTS = {"host": "127.0.0.1", "port": 6379, "pillarenv": "auto", "budget_ms": 2000, "max_queue": 1000}
+def _integer(low, high):
+    return lambda value: type(value) is int and low <= value <= high
 
-    def given_options(opts):
-        """Return the unvalidated options. The ext_pillar entry overrides the top-level ``colonnade`` setting."""
-        options = dict(opts.get("colonnade") or {})
-        for entry in opts.get("ext_pillar") or []:
-            if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
-                options.update(entry["colonnade"])
-        return options
 
-    def required_options(opts, *names):
-        """Like ``given_options``, but raises ``misconfigured`` if an option is invalid or one of ``names`` is missing."""
-        options = given_options(opts)
-        _check(options, _OPTIONS)
-        for name in names:
-            if not is_text(options.get(name)):
-                raise misconfigured(f"option {name} is missing")
-        return options
+def _flag(value):
+    return isinstance(value, bool)
 
-    def master_token(options):
-        """Return the master's identity if it is valid, or else its token. Raises ``misconfigured`` if it has neither."""
-        token = _identity(options) or read_secret(options, "token")
-        if not token or not _TOKEN.match(token):
-            what = "token_file (or token)" if "identity_file" not in options else "identity_file or token_file"
-            raise misconfigured(f"option {what} must provide the master's token")
-        return token
 
-    def parse_address(text):
-        """Split ``host:port`` into a pair, or return None if it is invalid. An IPv6 address goes in brackets."""
-        host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
-        if not host or not port.isdigit() or not 0 < int(port) < 65536:
-            return None
-        return host.strip("[]"), int(port)
+_TLS_OPTIONS = {"ca": is_text, "cert": is_text, "key": is_text, "server_name": is_text}
+_BREAKER_OPTIONS = {"failures": _integer(1, 1000), "cooldown_ms": _integer(100, 600_000)}
+_SENTINEL_OPTIONS = {
+    "hosts": lambda value: isinstance(value, list) and value and all(parse_address(host) for host in value),
+    "service": is_text,
+    "username": is_text,
+    "password": is_text,
+    "password_file": is_text,
+    "tls": _flag,
+}
+_OPTIONS = {
+    "master": lambda value: isinstance(value, str) and _MASTER.match(value),
+    "host": is_text,
+    "port": _integer(1, 65535),
+    "unix_socket": is_text,
+    "username": is_text,
+    "password": is_text,
+    "password_file": is_text,
+    "token": is_text,
+    "token_file": is_text,
+    "identity_file": is_text,
+    # Only the identity engine reads this.
+    "enrol_token_file": is_text,
+    "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
+    "pillarenv": is_text,
+    "budget_ms": _integer(200, 10_000),
+    "max_queue": _integer(1, 1_000_000),
+    "allow_pillar_cache": _flag,
+    "tls": lambda value: _flag(value) or isinstance(value, dict),
+    "sentinel": lambda value: isinstance(value, dict),
+    "breaker": lambda value: isinstance(value, dict),
+    # For pillar-api.
+    "api_url": is_text,
+    "api_token_file": is_text,
+    "inventory_token_file": is_text,
+    "inventory_grains": lambda value: isinstance(value, list) and all(map(is_text, value)),
+    "api_ca": is_text,
+    "api_insecure_http": _flag,
+}
+_DEFAULTS = {"host": "127.0.0.1", "port": 6379, "pillarenv": "auto", "budget_ms": 2000, "max_queue": 1000}
 
-    def _check(options, known, prefix=""):
-        for name, value in options.items():
-            if name not in known:
-                raise misconfigured(f"unknown option {prefix}{name}")
-            if not known[name](value):
-                raise misconfigured(f"option {prefix}{name} has an invalid value")
 
-    def read_options(opts, args, kwargs):
-        """Validate this entry's options, merged over the ``colonnade`` setting, and read secrets from their files."""
-        if any(arg is not None for arg in args):
-            raise misconfigured("ext_pillar's colonnade entry must be a mapping of options")
-        shared = opts.get("colonnade") or {}
-        if not isinstance(shared, dict):
-            raise misconfigured("the master's option colonnade must be a mapping")
-        given = {**shared, **kwargs}
-        _check(given, _OPTIONS)
-        _refuse_exposure(opts, given)
-        conf = {**_DEFAULTS, **given}
-        if "master" not in conf:
-            raise misconfigured("option master (the logical master's id) is missing")
-        conf["password"] = read_secret(given, "password")
-        conf["token"] = master_token(given)
-        conf["tls"] = _tls_options(given.get("tls"))
-        conf["breaker"] = {"failures": 5, "cooldown_ms": 3000, **given.get("breaker", {})}
-        _check(conf["breaker"], _BREAKER_OPTIONS, "breaker.")
-        if "sentinel" in given:
-            conf["sentinel"] = _sentinel_options(given["sentinel"])
-        return conf
+def given_options(opts):
+    """Return the unvalidated options. The ext_pillar entry overrides the top-level ``colonnade`` setting."""
+    options = dict(opts.get("colonnade") or {})
+    for entry in opts.get("ext_pillar") or []:
+        if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
+            options.update(entry["colonnade"])
+    return options
 
-    def _refuse_exposure(opts, given):
-        """Reject master settings that would write secrets to disk or expose them to every minion."""
-        if opts.get("pillar_cache") and not given.get("allow_pillar_cache"):
-            raise misconfigured(
-                "pillar_cache: True writes decrypted pillars to disk; set allow_pillar_cache to accept the risk"
-            )
-        if MARKER in (opts.get("on_demand_ext_pillar") or ()):
-            raise misconfigured("on_demand_ext_pillar must not include colonnade, or minions could set its options")
-        if opts.get("pillar_opts") and ("password" in given or "token" in given):
-            raise misconfigured("pillar_opts: True shows minions the master's options; use password_file and token_file")
 
-    def _tls_options(tls):
-        if not tls:
-            return None
-        tls = {} if tls is True else tls
-        _check(tls, _TLS_OPTIONS, "tls.")
-        for name in ("ca", "cert", "key"):
-            if name in tls:
-                require_readable(tls[name], f"the file in option tls.{name}")
-        if "key" in tls and "cert" not in tls:
-            raise misconfigured("option tls.key needs tls.cert")
-        return tls
+def required_options(opts, *names):
+    """Like ``given_options``, but raises ``misconfigured`` if an option is invalid or one of ``names`` is missing."""
+    options = given_options(opts)
+    _check(options, _OPTIONS)
+    for name in names:
+        if not is_text(options.get(name)):
+            raise misconfigured(f"option {name} is missing")
+    return options
 
-    def _sentinel_options(sentinel):
-        _check(sentinel, _SENTINEL_OPTIONS, "sentinel.")
-        for name in ("hosts", "service"):
-            if name not in sentinel:
-                raise misconfigured(f"option sentinel.{name} is missing")
-        return {**sentinel, "password": read_secret(sentinel, "password", "sentinel.")}
 
-    def _identity(options):
-        """Return the token that the ``colonnade_identity`` engine maintains, or None if it is unavailable or expired."""
-        path = options.get("identity_file")
-        if path is None:
-            return None
-        try:
-            os.stat(path)
-        except FileNotFoundError:
-            log.warning("Colonnade: there is no identity yet, because identity_file does not exist: %s", path)
-            return None
-        except OSError as error:
-            why = unreadable("identity_file", path, error)
-            if "token" not in options and "token_file" not in options:
-                raise misconfigured(why) from None
-            log.warning("Colonnade: using the master's token, because %s", why)
-            return None
-        try:
-            found = json.loads(read_secret(options, "identity"))
-            if _identity_lives(found):
-                return found["token"]
-        except (ValueError, KeyError, TypeError, AttributeError):
-            raise misconfigured("identity_file was not written by the colonnade_identity engine") from None
-        log.warning("Colonnade: the identity in identity_file has expired")
+def master_token(options):
+    """Return the master's identity if it is valid, or else its token. Raises ``misconfigured`` if it has neither."""
+    token = _identity(options) or read_secret(options, "token")
+    if not token or not _TOKEN.match(token):
+        what = "token_file (or token)" if "identity_file" not in options else "identity_file or token_file"
+        raise misconfigured(f"option {what} must provide the master's token")
+    return token
+
+
+def parse_address(text):
+    """Split ``host:port`` into a pair, or return None if it is invalid. An IPv6 address goes in brackets."""
+    host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
+    if not host or not port.isdigit() or not 0 < int(port) < 65536:
         return None
+    return host.strip("[]"), int(port)
 
-    def _identity_lives(found):
-        """Check the token's age against the time since boot, or against the wall clock if the host has rebooted."""
-        try:
-            with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
-                boot_id = file.read().strip()
-        except OSError:
-            boot_id = None
-        if boot_id is not None and found.get("boot_id") == boot_id:
-            return time.clock_gettime(time.CLOCK_BOOTTIME) - found["received_boot"] < found["life"]
-        return found["expires_at"] > time.time()
 
-    def read_secret(options, name, prefix=""):
-        """Return the option's value, or the first line of the file in ``<name>_file``, which must be private."""
-        file_name = f"{name}_file"
-        if file_name not in options:
-            return options.get(name)
-        if name in options:
-            raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
-        return read_private_file(options[file_name], f"{prefix}{file_name}")
+def _check(options, known, prefix=""):
+    for name, value in options.items():
+        if name not in known:
+            raise misconfigured(f"unknown option {prefix}{name}")
+        if not known[name](value):
+            raise misconfigured(f"option {prefix}{name} has an invalid value")
 
-    return locals()
+
+def read_options(opts, args, kwargs):
+    """Validate this entry's options, merged over the ``colonnade`` setting, and read secrets from their files."""
+    if any(arg is not None for arg in args):
+        raise misconfigured("ext_pillar's colonnade entry must be a mapping of options")
+    shared = opts.get("colonnade") or {}
+    if not isinstance(shared, dict):
+        raise misconfigured("the master's option colonnade must be a mapping")
+    given = {**shared, **kwargs}
+    _check(given, _OPTIONS)
+    _refuse_exposure(opts, given)
+    conf = {**_DEFAULTS, **given}
+    if "master" not in conf:
+        raise misconfigured("option master (the logical master's id) is missing")
+    conf["password"] = read_secret(given, "password")
+    conf["token"] = master_token(given)
+    conf["tls"] = _tls_options(given.get("tls"))
+    conf["breaker"] = {"failures": 5, "cooldown_ms": 3000, **given.get("breaker", {})}
+    _check(conf["breaker"], _BREAKER_OPTIONS, "breaker.")
+    if "sentinel" in given:
+        conf["sentinel"] = _sentinel_options(given["sentinel"])
+    return conf
+
+
+def _refuse_exposure(opts, given):
+    """Reject master settings that would write secrets to disk or expose them to every minion."""
+    if opts.get("pillar_cache") and not given.get("allow_pillar_cache"):
+        raise misconfigured(
+            "pillar_cache: True writes decrypted pillars to disk; set allow_pillar_cache to accept the risk"
+        )
+    if MARKER in (opts.get("on_demand_ext_pillar") or ()):
+        raise misconfigured("on_demand_ext_pillar must not include colonnade, or minions could set its options")
+    if opts.get("pillar_opts") and ("password" in given or "token" in given):
+        raise misconfigured("pillar_opts: True shows minions the master's options; use password_file and token_file")
+
+
+def _tls_options(tls):
+    if not tls:
+        return None
+    tls = {} if tls is True else tls
+    _check(tls, _TLS_OPTIONS, "tls.")
+    for name in ("ca", "cert", "key"):
+        if name in tls:
+            require_readable(tls[name], f"the file in option tls.{name}")
+    if "key" in tls and "cert" not in tls:
+        raise misconfigured("option tls.key needs tls.cert")
+    return tls
+
+
+def _sentinel_options(sentinel):
+    _check(sentinel, _SENTINEL_OPTIONS, "sentinel.")
+    for name in ("hosts", "service"):
+        if name not in sentinel:
+            raise misconfigured(f"option sentinel.{name} is missing")
+    return {**sentinel, "password": read_secret(sentinel, "password", "sentinel.")}
+
+
+def _identity(options):
+    """Return the token that the ``colonnade_identity`` engine maintains, or None if it is unavailable or expired."""
+    path = options.get("identity_file")
+    if path is None:
+        return None
+    try:
+        os.stat(path)
+    except FileNotFoundError:
+        log.warning("Colonnade: there is no identity yet, because identity_file does not exist: %s", path)
+        return None
+    except OSError as error:
+        why = unreadable("identity_file", path, error)
+        if "token" not in options and "token_file" not in options:
+            raise misconfigured(why) from None
+        log.warning("Colonnade: using the master's token, because %s", why)
+        return None
+    try:
+        found = json.loads(read_secret(options, "identity"))
+        if _identity_lives(found):
+            return found["token"]
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise misconfigured("identity_file was not written by the colonnade_identity engine") from None
+    log.warning("Colonnade: the identity in identity_file has expired")
+    return None
+
+
+def _identity_lives(found):
+    """Check the token's age against the time since boot, or against the wall clock if the host has rebooted."""
+    try:
+        with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
+            boot_id = file.read().strip()
+    except OSError:
+        boot_id = None
+    if boot_id is not None and found.get("boot_id") == boot_id:
+        return time.clock_gettime(time.CLOCK_BOOTTIME) - found["received_boot"] < found["life"]
+    return found["expires_at"] > time.time()
+
+
+def read_secret(options, name, prefix=""):
+    """Return the option's value, or the first line of the file in ``<name>_file``, which must be private."""
+    file_name = f"{name}_file"
+    if file_name not in options:
+        return options.get(name)
+    if name in options:
+        raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
+    return read_private_file(options[file_name], f"{prefix}{file_name}")
+'''
 
 
 # === lib/outline.py ===================================================================================================
-def _lib_outline(__name__):
-    """
-    Converts between Python values and outlines.
+_COPIES["colonnade_salt.lib.outline"] = r'''
+"""
+Converts between Python values and outlines.
 
-    An outline is JSON with markers for the types that JSON lacks. A marker is a mapping whose only key is its tag. The
-    numeric key 80 is written ``!int 80``, and an ordinary key that starts with ``!`` is escaped by doubling it. A path
-    consists of such keys and list indexes.
-    """
+An outline is JSON with markers for the types that JSON lacks. A marker is a mapping whose only key is its tag. The
+numeric key 80 is written ``!int 80``, and an ordinary key that starts with ``!`` is escaped by doubling it. A path
+consists of such keys and list indexes.
+"""
 
-    import base64
-    import math
-    import re
+import base64
+import math
+import re
 
-    INTEGERS = range(-(2**63), 2**64)
-    _LARGE = range(2**63, 2**64)
-    _NUMBER_KEY = "!int "
-    _DIGITS = re.compile(r"0|-?[1-9][0-9]{0,19}")
+INTEGERS = range(-(2**63), 2**64)
+_LARGE = range(2**63, 2**64)
+_NUMBER_KEY = "!int "
+_DIGITS = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
-    class NoOutline(Exception):
-        """Colonnade can't store the value at ``path``. ``why`` gives the cause and the fix, but never the value."""
 
-        def __init__(self, path, why):
-            super().__init__(f"{write_path(path)} {why}")
-            self.path, self.why = path, why
+class NoOutline(Exception):
+    """Colonnade can't store the value at ``path``. ``why`` gives the cause and the fix, but never the value."""
 
-    def from_outline(outline):
-        """Decode an outline. Raises ValueError for any marker other than ``!binary`` and ``!int``."""
-        if isinstance(outline, list):
-            return [from_outline(item) for item in outline]
-        if not isinstance(outline, dict):
-            return outline
-        if len(outline) == 1:
-            if isinstance(text := outline.get("!binary"), str):
-                return base64.b64decode(text, validate=True)
-            if isinstance(text := outline.get("!int"), str) and _is_integer(text):
-                return int(text)
-        return {read_key(key): from_outline(item) for key, item in outline.items()}
+    def __init__(self, path, why):
+        super().__init__(f"{write_path(path)} {why}")
+        self.path, self.why = path, why
 
-    def to_outline(value, path=()):
-        """Encode the value at ``path`` as an outline. Raises :class:`NoOutline`."""
-        if isinstance(value, dict):
-            keys = [write_key(key, path) for key in value]
-            return {key: to_outline(item, (*path, key)) for key, item in zip(keys, value.values(), strict=True)}
-        if isinstance(value, (list, tuple)):
-            return [to_outline(item, (*path, at)) for at, item in enumerate(value)]
-        if isinstance(value, bytes):
-            return {"!binary": base64.b64encode(value).decode()}
-        if isinstance(value, float) and not math.isfinite(value):
-            raise NoOutline(path, "is infinite or not a number: quote it")
-        if value is None or isinstance(value, (str, bool, float)):
-            return value
-        if not isinstance(value, int):
-            raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade can't store: use a string")
-        if int(value) not in INTEGERS:
-            raise NoOutline(path, "is an integer outside -2^63 to 2^64-1: quote it")
-        return {"!int": str(value)} if int(value) in _LARGE else value
 
-    def is_marker(outline):
-        """Whether this part of an outline is a marker."""
-        if not isinstance(outline, dict) or len(outline) != 1:
-            return False
-        [key] = outline
-        return key.startswith("!") and not key.startswith(("!!", _NUMBER_KEY))
+def from_outline(outline):
+    """Decode an outline. Raises ValueError for any marker other than ``!binary`` and ``!int``."""
+    if isinstance(outline, list):
+        return [from_outline(item) for item in outline]
+    if not isinstance(outline, dict):
+        return outline
+    if len(outline) == 1:
+        if isinstance(text := outline.get("!binary"), str):
+            return base64.b64decode(text, validate=True)
+        if isinstance(text := outline.get("!int"), str) and _is_integer(text):
+            return int(text)
+    return {read_key(key): from_outline(item) for key, item in outline.items()}
 
-    def read_key(key):
-        """Decode an outline key to a string or a number. Raises ValueError for a tag."""
-        if not key.startswith("!"):
-            return key
-        if key.startswith("!!"):
-            return key[1:]
-        if key.startswith(_NUMBER_KEY) and _is_integer(digits := key.removeprefix(_NUMBER_KEY)):
-            return int(digits)
-        raise ValueError("an unknown marker")
 
-    def write_key(key, path=()):
-        """Encode a key of the mapping at ``path`` as an outline key. Raises :class:`NoOutline`."""
-        if isinstance(key, str):
-            return f"!{key}" if key.startswith("!") else key
-        if type(key) is int and key in INTEGERS:
-            return f"{_NUMBER_KEY}{key}"
-        kinds = {bool: "a boolean, such as yes or on", float: "a fraction", int: "an integer outside -2^63 to 2^64-1"}
-        kind = "null" if key is None else kinds.get(type(key), f"of the type {type(key).__name__}")
-        raise NoOutline(path, f"has a key that is {kind}: quote the key")
+def to_outline(value, path=()):
+    """Encode the value at ``path`` as an outline. Raises :class:`NoOutline`."""
+    if isinstance(value, dict):
+        keys = [write_key(key, path) for key in value]
+        return {key: to_outline(item, (*path, key)) for key, item in zip(keys, value.values(), strict=True)}
+    if isinstance(value, (list, tuple)):
+        return [to_outline(item, (*path, at)) for at, item in enumerate(value)]
+    if isinstance(value, bytes):
+        return {"!binary": base64.b64encode(value).decode()}
+    if isinstance(value, float) and not math.isfinite(value):
+        raise NoOutline(path, "is infinite or not a number: quote it")
+    if value is None or isinstance(value, (str, bool, float)):
+        return value
+    if not isinstance(value, int):
+        raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade can't store: use a string")
+    if int(value) not in INTEGERS:
+        raise NoOutline(path, "is an integer outside -2^63 to 2^64-1: quote it")
+    return {"!int": str(value)} if int(value) in _LARGE else value
 
-    def write_path(path):
-        """Format a path in the syntax that commands and references use."""
-        return ":".join(map(write_step, path))
 
-    def write_step(step):
-        """Format one key or list index of a path."""
-        key = step if isinstance(step, int) else read_key(step)
-        if isinstance(key, int):
-            return str(key)
-        if key == "" or _is_integer(key):
-            return f"'{key}'"
-        return f"\\{key}" if re.fullmatch(r"'-?[0-9]*'", key) else re.sub(r"[:\\}]", r"\\\g<0>", key)
+def is_marker(outline):
+    """Whether this part of an outline is a marker."""
+    if not isinstance(outline, dict) or len(outline) != 1:
+        return False
+    [key] = outline
+    return key.startswith("!") and not key.startswith(("!!", _NUMBER_KEY))
 
-    def _is_integer(digits):
-        return bool(_DIGITS.fullmatch(digits)) and int(digits) in INTEGERS
 
-    return locals()
+def read_key(key):
+    """Decode an outline key to a string or a number. Raises ValueError for a tag."""
+    if not key.startswith("!"):
+        return key
+    if key.startswith("!!"):
+        return key[1:]
+    if key.startswith(_NUMBER_KEY) and _is_integer(digits := key.removeprefix(_NUMBER_KEY)):
+        return int(digits)
+    raise ValueError("an unknown marker")
+
+
+def write_key(key, path=()):
+    """Encode a key of the mapping at ``path`` as an outline key. Raises :class:`NoOutline`."""
+    if isinstance(key, str):
+        return f"!{key}" if key.startswith("!") else key
+    if type(key) is int and key in INTEGERS:
+        return f"{_NUMBER_KEY}{key}"
+    kinds = {bool: "a boolean, such as yes or on", float: "a fraction", int: "an integer outside -2^63 to 2^64-1"}
+    kind = "null" if key is None else kinds.get(type(key), f"of the type {type(key).__name__}")
+    raise NoOutline(path, f"has a key that is {kind}: quote the key")
+
+
+def write_path(path):
+    """Format a path in the syntax that commands and references use."""
+    return ":".join(map(write_step, path))
+
+
+def write_step(step):
+    """Format one key or list index of a path."""
+    key = step if isinstance(step, int) else read_key(step)
+    if isinstance(key, int):
+        return str(key)
+    if key == "" or _is_integer(key):
+        return f"'{key}'"
+    return f"\\{key}" if re.fullmatch(r"'-?[0-9]*'", key) else re.sub(r"[:\\}]", r"\\\g<0>", key)
+
+
+def _is_integer(digits):
+    return bool(_DIGITS.fullmatch(digits)) and int(digits) in INTEGERS
+'''
 
 
 # === lib/pillar.py ====================================================================================================
-def _lib_pillar(__name__):
+_COPIES["colonnade_salt.lib.pillar"] = r'''
+"""
+The implementation of the external pillar.
+
+It fails closed. Every failure becomes a :class:`ColonnadeError` whose message is a fixed code, because Salt passes that
+message on to the minion. The details go to the master's log, without secrets.
+"""
+
+import logging
+import os
+import re
+import time
+
+from colonnade_salt.lib.breaker import Breaker
+from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.options import MARKER, read_options
+from colonnade_salt.lib.redis_client import import_redis
+
+log = logging.getLogger(__name__)
+
+# These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
+_TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
+
+
+def pillar_of(opts, minion_id, args, kwargs):
     """
-    The implementation of the external pillar.
+    Return the minion's merged pillar with the marker added, or raise :class:`ColonnadeError`. It is never empty.
 
-    It fails closed. Every failure becomes a :class:`ColonnadeError` whose message is a fixed code, because Salt passes that
-    message on to the minion. The details go to the master's log, without secrets.
+    The options in ``kwargs`` override the master's ``colonnade`` setting. The README describes them.
     """
+    failure = None
+    try:
+        return _fetch(opts, minion_id, args, kwargs)
+    except ColonnadeError as error:
+        failure = error
+    except Exception as error:  # The message could contain anything, so it must not reach a minion.
+        failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
+    log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
+    raise ColonnadeError(failure.code) from None
 
-    import logging
-    import os
-    import re
-    import time
 
-    from colonnade_salt.lib.breaker import Breaker
-    from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
-    from colonnade_salt.lib.errors import ColonnadeError
-    from colonnade_salt.lib.files import describe_unexpected
-    from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
-    from colonnade_salt.lib.options import MARKER, read_options
-    from colonnade_salt.lib.redis_client import import_redis
+def _fetch(opts, minion_id, args, kwargs):
+    is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
+    if is_ssh:
+        # salt-ssh mixes in the options that the host reports, which must not configure this module.
+        opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
+    conf = read_options(opts, args, kwargs)
+    # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
+    redis = import_redis()
+    seal_of(conf)
+    deadline = time.monotonic() + conf["budget_ms"] / 1000
+    breaker = Breaker(opts, conf)
+    if not breaker.allows():
+        raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
+    conf["register"] = _may_register(opts, minion_id)
+    if is_ssh and "inventory_token_file" in conf:
+        conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
+    elif conf["register"] and "inventory_token_file" in conf:
+        send_for_minion(opts, conf, minion_id, deadline)
+    try:
+        reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
+    except ColonnadeError as error:
+        if error.code in _TRIPS or error.code in MERGER_CODES:
+            breaker.record(error.code not in _TRIPS)
+        raise
+    breaker.record(True)
+    result = dict(reply["pillar"])
+    if MARKER in result:
+        log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
+    # An older merger doesn't send the collections, and an empty list would claim that there are none.
+    listed = {"collections": reply["collections"]} if "collections" in reply else {}
+    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
+    return result
 
-    log = logging.getLogger(__name__)
 
-    # These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
-    _TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
+def _may_register(opts, minion_id):
+    """
+    Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
 
-    def pillar_of(opts, minion_id, args, kwargs):
-        """
-        Return the minion's merged pillar with the marker added, or raise :class:`ColonnadeError`. It is never empty.
+    ``pillar.show_pillar`` accepts any id, and ``state.orchestrate`` and masterless calls use ids of their own. Those
+    requests are answered without creating a minion.
+    """
+    if opts.get("__role") == "minion":
+        return False
+    driver = opts.get("keys.cache_driver") or "localfs_key"
+    if driver != "localfs_key":
+        return _is_accepted_in(driver, opts, minion_id)
+    folder = opts.get("cluster_pki_dir") if opts.get("cluster_id") else opts.get("pki_dir")
+    accepted = os.path.join(folder, "minions") if folder else None
+    if accepted is None:
+        return True
+    if not os.access(accepted, os.X_OK):
+        # A configuration used only by salt-ssh has a PKI directory, but no directory of accepted keys.
+        return os.path.lexists(accepted) or not os.access(folder, os.X_OK)
+    return isinstance(minion_id, str) and os.path.isfile(os.path.join(accepted, minion_id))
 
-        The options in ``kwargs`` override the master's ``colonnade`` setting. The README describes them.
-        """
-        failure = None
-        try:
-            return _fetch(opts, minion_id, args, kwargs)
-        except ColonnadeError as error:
-            failure = error
-        except Exception as error:  # The message could contain anything, so it must not reach a minion.
-            failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
-        log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
-        raise ColonnadeError(failure.code) from None
 
-    def _fetch(opts, minion_id, args, kwargs):
-        is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
-        if is_ssh:
-            # salt-ssh mixes in the options that the host reports, which must not configure this module.
-            opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
-        conf = read_options(opts, args, kwargs)
-        # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
-        redis = import_redis()
-        seal_of(conf)
-        deadline = time.monotonic() + conf["budget_ms"] / 1000
-        breaker = Breaker(opts, conf)
-        if not breaker.allows():
-            raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
-        conf["register"] = _may_register(opts, minion_id)
-        if is_ssh and "inventory_token_file" in conf:
-            conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
-        elif conf["register"] and "inventory_token_file" in conf:
-            send_for_minion(opts, conf, minion_id, deadline)
-        try:
-            reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
-        except ColonnadeError as error:
-            if error.code in _TRIPS or error.code in MERGER_CODES:
-                breaker.record(error.code not in _TRIPS)
-            raise
-        breaker.record(True)
-        result = dict(reply["pillar"])
-        if MARKER in result:
-            log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-        # An older merger doesn't send the collections, and an empty list would claim that there are none.
-        listed = {"collections": reply["collections"]} if "collections" in reply else {}
-        result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
-        return result
+def _is_accepted_in(driver, opts, minion_id):
+    """Look the minion up in one of the alternative key stores of Salt 3008 and later."""
+    try:
+        import salt.cache
 
-    def _may_register(opts, minion_id):
-        """
-        Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
+        key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
+        return bool(key) and key.get("state") == "accepted"
+    except Exception as error:
+        log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
+        return True
 
-        ``pillar.show_pillar`` accepts any id, and ``state.orchestrate`` and masterless calls use ids of their own. Those
-        requests are answered without creating a minion.
-        """
-        if opts.get("__role") == "minion":
-            return False
-        driver = opts.get("keys.cache_driver") or "localfs_key"
-        if driver != "localfs_key":
-            return _is_accepted_in(driver, opts, minion_id)
-        folder = opts.get("cluster_pki_dir") if opts.get("cluster_id") else opts.get("pki_dir")
-        accepted = os.path.join(folder, "minions") if folder else None
-        if accepted is None:
-            return True
-        if not os.access(accepted, os.X_OK):
-            # A configuration used only by salt-ssh has a PKI directory, but no directory of accepted keys.
-            return os.path.lexists(accepted) or not os.access(folder, os.X_OK)
-        return isinstance(minion_id, str) and os.path.isfile(os.path.join(accepted, minion_id))
 
-    def _is_accepted_in(driver, opts, minion_id):
-        """Look the minion up in one of the alternative key stores of Salt 3008 and later."""
-        try:
-            import salt.cache
+def environments(of_salt, configured):
+    """
+    Combine the ``pillarenv`` option with the environment that Salt requested.
 
-            key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
-            return bool(key) and key.get("state") == "accepted"
-        except Exception as error:
-            log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
-            return True
-
-    def environments(of_salt, configured):
-        """
-        Combine the ``pillarenv`` option with the environment that Salt requested.
-
-        Salt also sends the environment of a minion's states as its pillarenv. That must never remove pillars, so a plain
-        name is added to what the minion would get anyway. Colonnade's own environments (``task:…``, ``collection:…`` or a
-        list) are requested unchanged.
-        """
-        if not of_salt or of_salt == "base":
-            return configured
-        if not isinstance(of_salt, str) or of_salt in (configured, "auto") or re.search("[:;,]", of_salt):
-            return of_salt
-        return f"{configured},{of_salt}"
-
-    return locals()
+    Salt also sends the environment of a minion's states as its pillarenv. That must never remove pillars, so a plain
+    name is added to what the minion would get anyway. Colonnade's own environments (``task:…``, ``collection:…`` or a
+    list) are requested unchanged.
+    """
+    if not of_salt or of_salt == "base":
+        return configured
+    if not isinstance(of_salt, str) or of_salt in (configured, "auto") or re.search("[:;,]", of_salt):
+        return of_salt
+    return f"{configured},{of_salt}"
+'''
 
 
 # === lib/redis_client.py ==============================================================================================
-def _lib_redis_client(__name__):
-    """Configures the ``redis`` package from the options: address, TLS, Sentinel and credentials."""
+_COPIES["colonnade_salt.lib.redis_client"] = r'''
+"""Configures the ``redis`` package from the options: address, TLS, Sentinel and credentials."""
 
-    import os
-    import socket
+import os
+import socket
 
-    from colonnade_salt.lib.errors import ColonnadeError, misconfigured
-    from colonnade_salt.lib.options import parse_address
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.options import parse_address
 
-    MAX_SERVERS = 8
-    _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
-    # Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
-    # find out only by failing a request, possibly much later, and together they would keep the breaker open.
-    _KEEPALIVE = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 2, "TCP_KEEPCNT": 3}
+MAX_SERVERS = 8
+_CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
+# Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
+# find out only by failing a request, possibly much later, and together they would keep the breaker open.
+_KEEPALIVE = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 2, "TCP_KEEPCNT": 3}
 
-    _pools = {}
-    os.register_at_fork(after_in_child=_pools.clear)
+_pools = {}
+os.register_at_fork(after_in_child=_pools.clear)
 
-    def import_redis():
-        """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
-        try:
-            import redis
-            import redis.backoff
-            import redis.retry
-            import redis.sentinel
-        except ImportError:
-            raise misconfigured("the Python package redis is not installed for Salt: run salt-pip install redis") from None
-        return redis
 
-    def server_key(conf):
-        """Return a key that is the same for options that can share a connection. It contains the password."""
-        return repr([conf.get(name) for name in _CONNECTION_OPTIONS])
+def import_redis():
+    """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
+    try:
+        import redis
+        import redis.backoff
+        import redis.retry
+        import redis.sentinel
+    except ImportError:
+        raise misconfigured("the Python package redis is not installed for Salt: run salt-pip install redis") from None
+    return redis
 
-    def pool_for(redis, conf):
-        """Return this process's connection pool for these options. A changed password or host gets a new pool."""
-        key = server_key(conf)
-        if key not in _pools:
-            if len(_pools) >= MAX_SERVERS:
-                _pools.clear()
-            _pools[key] = _make_pool(redis, conf)
-        return _pools[key]
 
-    def _make_pool(redis, conf):
-        budget = conf["budget_ms"] / 1000
-        common = {
-            # Disable the library's retries, which could repeat a request that Redis has already accepted.
-            "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0),
-            "socket_connect_timeout": budget,
-            # This only frees abandoned connections. connection.py enforces the caller's deadline.
-            "socket_timeout": budget + 1,
+def server_key(conf):
+    """Return a key that is the same for options that can share a connection. It contains the password."""
+    return repr([conf.get(name) for name in _CONNECTION_OPTIONS])
+
+
+def pool_for(redis, conf):
+    """Return this process's connection pool for these options. A changed password or host gets a new pool."""
+    key = server_key(conf)
+    if key not in _pools:
+        if len(_pools) >= MAX_SERVERS:
+            _pools.clear()
+        _pools[key] = _make_pool(redis, conf)
+    return _pools[key]
+
+
+def _make_pool(redis, conf):
+    budget = conf["budget_ms"] / 1000
+    common = {
+        # Disable the library's retries, which could repeat a request that Redis has already accepted.
+        "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0),
+        "socket_connect_timeout": budget,
+        # This only frees abandoned connections. connection.py enforces the caller's deadline.
+        "socket_timeout": budget + 1,
+    }
+    if int(redis.__version__.split(".")[0]) >= 5:
+        common["protocol"] = 2
+    if "sentinel" in conf or "unix_socket" not in conf:
+        common["socket_keepalive"] = True
+        common["socket_keepalive_options"] = {
+            getattr(socket, name): value for name, value in _KEEPALIVE.items() if hasattr(socket, name)
         }
-        if int(redis.__version__.split(".")[0]) >= 5:
-            common["protocol"] = 2
-        if "sentinel" in conf or "unix_socket" not in conf:
-            common["socket_keepalive"] = True
-            common["socket_keepalive_options"] = {
-                getattr(socket, name): value for name, value in _KEEPALIVE.items() if hasattr(socket, name)
-            }
-        tls = _tls_arguments(conf["tls"])
-        server = {
-            **common,
-            **tls,
-            "username": conf.get("username"),
-            "password": conf["password"],
-            "client_name": f"colonnade-{conf['master']}",
-        }
-        if "sentinel" in conf:
-            return _make_sentinel_pool(redis, conf, common, server)
-        if "unix_socket" in conf:
-            # Connecting to a Unix socket doesn't block, and older versions of the library reject this option.
-            del server["socket_connect_timeout"]
-            return redis.ConnectionPool(
-                connection_class=redis.UnixDomainSocketConnection, path=conf["unix_socket"], **server
-            )
-        plain, secure = redis.Connection, redis.SSLConnection
+    tls = _tls_arguments(conf["tls"])
+    server = {
+        **common,
+        **tls,
+        "username": conf.get("username"),
+        "password": conf["password"],
+        "client_name": f"colonnade-{conf['master']}",
+    }
+    if "sentinel" in conf:
+        return _make_sentinel_pool(redis, conf, common, server)
+    if "unix_socket" in conf:
+        # Connecting to a Unix socket doesn't block, and older versions of the library reject this option.
+        del server["socket_connect_timeout"]
         return redis.ConnectionPool(
-            connection_class=_named_tls(redis, secure, conf["tls"]) if tls else plain,
-            host=conf["host"],
-            port=conf["port"],
-            **server,
+            connection_class=redis.UnixDomainSocketConnection, path=conf["unix_socket"], **server
         )
+    plain, secure = redis.Connection, redis.SSLConnection
+    return redis.ConnectionPool(
+        connection_class=_named_tls(redis, secure, conf["tls"]) if tls else plain,
+        host=conf["host"],
+        port=conf["port"],
+        **server,
+    )
 
-    def _make_sentinel_pool(redis, conf, common, server):
-        options = conf["sentinel"]
-        ask = {**common, "username": options.get("username"), "password": options["password"]}
-        # An unreachable sentinel must leave time to try the others.
-        ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
-        if conf["tls"] is not None and options.get("tls", True):
-            ask.update(ssl=True, **_tls_arguments(conf["tls"]))
-        sentinel = redis.sentinel.Sentinel([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
-        managed = redis.sentinel.SentinelManagedConnection
-        secure = redis.sentinel.SentinelManagedSSLConnection
-        return redis.sentinel.SentinelConnectionPool(
-            options["service"],
-            sentinel,
-            connection_class=_named_tls(redis, secure, conf["tls"]) if conf["tls"] is not None else managed,
-            **server,
+
+def _make_sentinel_pool(redis, conf, common, server):
+    options = conf["sentinel"]
+    ask = {**common, "username": options.get("username"), "password": options["password"]}
+    # An unreachable sentinel must leave time to try the others.
+    ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
+    if conf["tls"] is not None and options.get("tls", True):
+        ask.update(ssl=True, **_tls_arguments(conf["tls"]))
+    sentinel = redis.sentinel.Sentinel([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
+    managed = redis.sentinel.SentinelManagedConnection
+    secure = redis.sentinel.SentinelManagedSSLConnection
+    return redis.sentinel.SentinelConnectionPool(
+        options["service"],
+        sentinel,
+        connection_class=_named_tls(redis, secure, conf["tls"]) if conf["tls"] is not None else managed,
+        **server,
+    )
+
+
+def _tls_arguments(tls):
+    if tls is None:
+        return {}
+    return {
+        "ssl_cert_reqs": "required",
+        # Some versions of the library don't check the hostname by default.
+        "ssl_check_hostname": True,
+        "ssl_ca_certs": tls.get("ca"),
+        "ssl_certfile": tls.get("cert"),
+        "ssl_keyfile": tls.get("key"),
+    }
+
+
+def _named_tls(redis, secure, tls):
+    """Make the library verify the certificate against ``tls.server_name`` instead of the address it connects to."""
+    name = tls.get("server_name")
+    if name is None:
+        return secure
+
+    class Dialled(redis.Connection):
+        def _connect(self):
+            sock = super()._connect()
+            self.host = name
+            return sock
+
+    class NamedTlsConnection(secure, Dialled):
+        def _connect(self):
+            address = self.host
+            try:
+                return super()._connect()
+            finally:
+                self.host = address
+
+    return NamedTlsConnection
+
+
+def translate(redis, error):
+    """
+    Convert a client library error to a ``ColonnadeError``. Most messages are dropped, as they may quote arguments.
+    """
+    if isinstance(error, ColonnadeError):
+        return error
+    kinds = redis.exceptions
+    text = str(error)
+    first = text.removeprefix("ERR ").split(" ", 1)[0]
+    if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
+        return misconfigured("Redis refused the username and password: check these options")
+    if isinstance(error, kinds.TimeoutError):
+        return ColonnadeError("redis_unavailable", "Redis did not respond in time")
+    if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
+        return ColonnadeError("redis_unavailable", text[:300])
+    if not isinstance(error, kinds.ResponseError):
+        return error
+    if first in ("NO_MERGER", "OVERLOADED"):
+        return ColonnadeError(first.lower(), text[:300])
+    if "Function not found" in text:
+        return ColonnadeError(
+            "no_merger", "the bridge's functions are not loaded: start a pillar-merger that uses this Redis"
         )
-
-    def _tls_arguments(tls):
-        if tls is None:
-            return {}
-        return {
-            "ssl_cert_reqs": "required",
-            # Some versions of the library don't check the hostname by default.
-            "ssl_check_hostname": True,
-            "ssl_ca_certs": tls.get("ca"),
-            "ssl_certfile": tls.get("cert"),
-            "ssl_keyfile": tls.get("key"),
-        }
-
-    def _named_tls(redis, secure, tls):
-        """Make the library verify the certificate against ``tls.server_name`` instead of the address it connects to."""
-        name = tls.get("server_name")
-        if name is None:
-            return secure
-
-        class Dialled(redis.Connection):
-            def _connect(self):
-                sock = super()._connect()
-                self.host = name
-                return sock
-
-        class NamedTlsConnection(secure, Dialled):
-            def _connect(self):
-                address = self.host
-                try:
-                    return super()._connect()
-                finally:
-                    self.host = address
-
-        return NamedTlsConnection
-
-    def translate(redis, error):
-        """
-        Convert a client library error to a ``ColonnadeError``. Most messages are dropped, as they may quote arguments.
-        """
-        if isinstance(error, ColonnadeError):
-            return error
-        kinds = redis.exceptions
-        text = str(error)
-        first = text.removeprefix("ERR ").split(" ", 1)[0]
-        if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
-            return misconfigured("Redis refused the username and password: check these options")
-        if isinstance(error, kinds.TimeoutError):
-            return ColonnadeError("redis_unavailable", "Redis did not respond in time")
-        if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
-            return ColonnadeError("redis_unavailable", text[:300])
-        if not isinstance(error, kinds.ResponseError):
-            return error
-        if first in ("NO_MERGER", "OVERLOADED"):
-            return ColonnadeError(first.lower(), text[:300])
-        if "Function not found" in text:
-            return ColonnadeError(
-                "no_merger", "the bridge's functions are not loaded: start a pillar-merger that uses this Redis"
-            )
-        if "unknown command" in text:
-            return misconfigured("this Redis does not support functions: it must be 7.0 or later")
-        if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
-            return misconfigured(
-                f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
-            )
-        return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")
-
-    return locals()
+    if "unknown command" in text:
+        return misconfigured("this Redis does not support functions: it must be 7.0 or later")
+    if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
+        return misconfigured(
+            f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
+        )
+    return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")
+'''
 
 
 # === lib/seal.py ======================================================================================================
-def _lib_seal(__name__):
-    """
-    Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge/seal.ts``.
+_COPIES["colonnade_salt.lib.seal"] = r'''
+"""
+Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge/seal.ts``.
 
-        header  = 0x02, key id (8), enc (32), nonce (12)
-        request = header, ciphertext, tag (16)
-        reply   = 0x02, nonce (12), ciphertext, tag (16)
+    header  = 0x02, key id (8), enc (32), nonce (12)
+    request = header, ciphertext, tag (16)
+    reply   = 0x02, nonce (12), ciphertext, tag (16)
 
-    This module is imported only if ``bridge_key`` is set, because Salt can be installed without ``cryptography``.
-    """
+This module is imported only if ``bridge_key`` is set, because Salt can be installed without ``cryptography``.
+"""
 
-    import base64
-    import functools
-    import hashlib
-    import hmac
-    import os
-    import time
+import base64
+import functools
+import hashlib
+import hmac
+import os
+import time
 
-    from cryptography.exceptions import InvalidTag
-    from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-    from cryptography.hazmat.primitives.hashes import SHA256
-    from cryptography.hazmat.primitives.kdf.hkdf import HKDFExpand
-    from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.kdf.hkdf import HKDFExpand
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-    from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.errors import misconfigured
 
-    SEALED = b"\x02"
-    KEY_BYTES, KEY_ID_BYTES, ENC_BYTES, NONCE_BYTES, TAG_BYTES = 32, 8, 32, 12, 16
-    HEADER_BYTES = 1 + KEY_ID_BYTES + ENC_BYTES + NONCE_BYTES
-    CONTEXT_LIFE_S = 3600
+SEALED = b"\x02"
+KEY_BYTES, KEY_ID_BYTES, ENC_BYTES, NONCE_BYTES, TAG_BYTES = 32, 8, 32, 12, 16
+HEADER_BYTES = 1 + KEY_ID_BYTES + ENC_BYTES + NONCE_BYTES
+CONTEXT_LIFE_S = 3600
 
-    # The RFC 9180 identifiers for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only mode.
-    _KEM = b"KEM\x00\x20"
-    _SUITE = b"HPKE\x00\x20\x00\x01\xff\xff"
-    _BASE_MODE = b"\x00"
+# The RFC 9180 identifiers for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only mode.
+_KEM = b"KEM\x00\x20"
+_SUITE = b"HPKE\x00\x20\x00\x01\xff\xff"
+_BASE_MODE = b"\x00"
 
-    def seal_for(master, bridge_key):
-        """Return this process's seal for the current hour. Raises ``misconfigured`` if the key is invalid."""
-        return _seal_of_period(master, bridge_key, time.monotonic() // CONTEXT_LIFE_S)
 
-    @functools.lru_cache(maxsize=16)
-    def _seal_of_period(master, bridge_key, _period):
+def seal_for(master, bridge_key):
+    """Return this process's seal for the current hour. Raises ``misconfigured`` if the key is invalid."""
+    return _seal_of_period(master, bridge_key, time.monotonic() // CONTEXT_LIFE_S)
+
+
+@functools.lru_cache(maxsize=16)
+def _seal_of_period(master, bridge_key, _period):
+    try:
+        return Seal(master, base64.b64decode(bridge_key))
+    except ValueError:
+        raise misconfigured('option bridge_key is not a public key; "colonnade bridge-key FILE" prints it') from None
+
+
+class Seal:
+    """The request and reply keys shared with the mergers. Nonces are random, so forks and threads can share a seal."""
+
+    def __init__(self, master, public_key):
+        info = b"colonnade bridge v2\x00" + master.encode()
+        enc, export = set_up_sender(public_key, info, X25519PrivateKey.generate())
+        self._start = SEALED + hashlib.sha256(public_key).digest()[:KEY_ID_BYTES] + enc
+        self._request, self._reply = AESGCM(export(b"request")), AESGCM(export(b"reply"))
+
+    def seal_request(self, text):
+        nonce = os.urandom(NONCE_BYTES)
+        header = self._start + nonce
+        return header + self._request.encrypt(nonce, text, header)
+
+    def open_reply(self, request, reply):
+        """Decrypt a reply. Returns None unless a merger sealed it for this exact request and it is unaltered."""
+        start = 1 + NONCE_BYTES
+        if reply[:1] != SEALED or len(reply) < start + TAG_BYTES:
+            return None
         try:
-            return Seal(master, base64.b64decode(bridge_key))
-        except ValueError:
-            raise misconfigured('option bridge_key is not a public key; "colonnade bridge-key FILE" prints it') from None
+            return self._reply.decrypt(reply[1:start], reply[start:], request[:HEADER_BYTES])
+        except InvalidTag:
+            return None
 
-    class Seal:
-        """The request and reply keys shared with the mergers. Nonces are random, so forks and threads can share a seal."""
 
-        def __init__(self, master, public_key):
-            info = b"colonnade bridge v2\x00" + master.encode()
-            enc, export = set_up_sender(public_key, info, X25519PrivateKey.generate())
-            self._start = SEALED + hashlib.sha256(public_key).digest()[:KEY_ID_BYTES] + enc
-            self._request, self._reply = AESGCM(export(b"request")), AESGCM(export(b"reply"))
+def set_up_sender(public_key, info, ephemeral):
+    """
+    Implement ``SetupBaseS`` from RFC 9180. Returns ``enc`` and a function that exports the key for a label.
 
-        def seal_request(self, text):
-            nonce = os.urandom(NONCE_BYTES)
-            header = self._start + nonce
-            return header + self._request.encrypt(nonce, text, header)
+    The versions of ``cryptography`` that ship with Salt have the primitives, but no HPKE that can export keys.
+    """
+    enc = ephemeral.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+    agreed = ephemeral.exchange(X25519PublicKey.from_public_bytes(public_key))
+    shared = _expand(_KEM, _extract(_KEM, b"", b"eae_prk", agreed), b"shared_secret", enc + public_key)
+    context = _BASE_MODE + _extract(_SUITE, b"", b"psk_id_hash", b"") + _extract(_SUITE, b"", b"info_hash", info)
+    exporter = _expand(_SUITE, _extract(_SUITE, shared, b"secret", b""), b"exp", context)
+    return enc, functools.partial(_expand, _SUITE, exporter, b"sec")
 
-        def open_reply(self, request, reply):
-            """Decrypt a reply. Returns None unless a merger sealed it for this exact request and it is unaltered."""
-            start = 1 + NONCE_BYTES
-            if reply[:1] != SEALED or len(reply) < start + TAG_BYTES:
-                return None
-            try:
-                return self._reply.decrypt(reply[1:start], reply[start:], request[:HEADER_BYTES])
-            except InvalidTag:
-                return None
 
-    def set_up_sender(public_key, info, ephemeral):
-        """
-        Implement ``SetupBaseS`` from RFC 9180. Returns ``enc`` and a function that exports the key for a label.
+def _extract(suite, salt, label, material):
+    return hmac.digest(salt, b"HPKE-v1" + suite + label + material, "sha256")
 
-        The versions of ``cryptography`` that ship with Salt have the primitives, but no HPKE that can export keys.
-        """
-        enc = ephemeral.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
-        agreed = ephemeral.exchange(X25519PublicKey.from_public_bytes(public_key))
-        shared = _expand(_KEM, _extract(_KEM, b"", b"eae_prk", agreed), b"shared_secret", enc + public_key)
-        context = _BASE_MODE + _extract(_SUITE, b"", b"psk_id_hash", b"") + _extract(_SUITE, b"", b"info_hash", info)
-        exporter = _expand(_SUITE, _extract(_SUITE, shared, b"secret", b""), b"exp", context)
-        return enc, functools.partial(_expand, _SUITE, exporter, b"sec")
 
-    def _extract(suite, salt, label, material):
-        return hmac.digest(salt, b"HPKE-v1" + suite + label + material, "sha256")
-
-    def _expand(suite, key, label, info):
-        labelled = KEY_BYTES.to_bytes(2, "big") + b"HPKE-v1" + suite + label + info
-        return HKDFExpand(SHA256(), KEY_BYTES, labelled).derive(key)
-
-    return locals()
+def _expand(suite, key, label, info):
+    labelled = KEY_BYTES.to_bytes(2, "big") + b"HPKE-v1" + suite + label + info
+    return HKDFExpand(SHA256(), KEY_BYTES, labelled).derive(key)
+'''
 
 
 # === lib/task_tokens.py ===============================================================================================
-def _lib_task_tokens(__name__):
-    """Tracks which task tokens each minion should hold and which minions still need an update. Times are in seconds."""
+_COPIES["colonnade_salt.lib.task_tokens"] = r'''
+"""Tracks which task tokens each minion should hold and which minions still need an update. Times are in seconds."""
 
-    import collections
-    import hashlib
-    import json
-    import logging
-    import os
+import collections
+import hashlib
+import json
+import logging
+import os
 
-    from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.api import ApiError
 
-    log = logging.getLogger(__name__)
+log = logging.getLogger(__name__)
 
-    RETRY_S = 60
-    NOTHING = "none"
+RETRY_S = 60
+NOTHING = "none"
 
-    Token = collections.namedtuple("Token", "text fetched_at")
+Token = collections.namedtuple("Token", "text fetched_at")
 
-    class TaskTokens:
-        """An in-memory cache of the tokens of active tasks. ``api(method, route, body, query)`` calls pillar-api."""
 
-        def __init__(self, api, renew_s):
-            self._api = api
-            self._renew_s = renew_s
-            self._tokens = {}
+class TaskTokens:
+    """An in-memory cache of the tokens of active tasks. ``api(method, route, body, query)`` calls pillar-api."""
 
-        def by_minion(self, now):
-            """Return ``{minion: {task: token}}``. Raises ApiError if the tasks can't be listed."""
-            tasks = list(self._list())
-            self._tokens = {task["id"]: self._renew(task["id"], now) for task in tasks}
-            wanted = {}
-            for task in tasks:
-                token = self._tokens[task["id"]]
-                for minion in task["minions"]:
-                    # None tells the minion to keep its existing file.
-                    wanted.setdefault(minion, {})[task["id"]] = token and token.text
-            return wanted
+    def __init__(self, api, renew_s):
+        self._api = api
+        self._renew_s = renew_s
+        self._tokens = {}
 
-        def _list(self):
-            query = {"limit": 500}
-            while True:
-                page = self._api("GET", "/identity/tasks", None, query)
-                yield from page["items"]
-                if not page["next_cursor"]:
-                    return
-                query["cursor"] = page["next_cursor"]
+    def by_minion(self, now):
+        """Return ``{minion: {task: token}}``. Raises ApiError if the tasks can't be listed."""
+        tasks = list(self._list())
+        self._tokens = {task["id"]: self._renew(task["id"], now) for task in tasks}
+        wanted = {}
+        for task in tasks:
+            token = self._tokens[task["id"]]
+            for minion in task["minions"]:
+                # None tells the minion to keep its existing file.
+                wanted.setdefault(minion, {})[task["id"]] = token and token.text
+        return wanted
 
-        def _renew(self, task, now):
-            token = self._tokens.get(task)
-            if token and now - token.fetched_at < self._renew_s:
-                return token
-            try:
-                return Token(self._api("POST", "/identity/renew", {"task": task}, None)["token"], now)
-            except ApiError as error:
-                log.error("Colonnade: cannot renew the token of task %s: %s", task, error.problem.get("detail") or error)
-                return token
-
-    def version_of(tokens):
-        """Return an identifier for a minion's set of tokens that doesn't reveal them."""
-        return hashlib.sha256(json.dumps(tokens, sort_keys=True).encode()).hexdigest() if tokens else NOTHING
-
-    class Holders:
-        """The minions that may hold tokens. Their ids are saved to a file, so tokens are removed even after a restart."""
-
-        def __init__(self, file):
-            self._file = file
-            try:
-                self._saved = set(json.loads(file.read_text()))
-            except (OSError, ValueError):
-                self._saved = set()
-            # The version that each minion has confirmed, or None.
-            self._held = dict.fromkeys(self._saved)
-            self._sent = {}
-
-        def take_due(self, wanted, now):
-            """Return the minions to update now. One that doesn't confirm is due again after a minute. Raises OSError."""
-            due = {}
-            for minion in sorted({*wanted, *self._held}):
-                version = version_of(wanted.get(minion))
-                sent, sent_at = self._sent.get(minion, (None, 0))
-                if self._held.get(minion) != version and (sent != version or now - sent_at >= RETRY_S):
-                    due[minion] = (version, now)
-            self._held.update(dict.fromkeys(due))
-            self._save()
-            self._sent.update(due)
-            return list(due)
-
-        def confirm(self, minion, version):
-            """Record the version that the minion reports it holds."""
-            self._held[minion] = version
-            if version == NOTHING:
-                del self._held[minion]
-
-        def doubt(self, minion):
-            """Mark a minion that has just started for an update, since it may have lost its files or missed a job."""
-            self._sent.pop(minion, None)
-            if minion in self._held:
-                self._held[minion] = None
-
-        def _save(self):
-            if self._saved == set(self._held):
+    def _list(self):
+        query = {"limit": 500}
+        while True:
+            page = self._api("GET", "/identity/tasks", None, query)
+            yield from page["items"]
+            if not page["next_cursor"]:
                 return
-            self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            draft = self._file.with_suffix(".new")
-            draft.write_text(json.dumps(sorted(self._held)))
-            os.replace(draft, self._file)
-            self._saved = set(self._held)
+            query["cursor"] = page["next_cursor"]
 
-    return locals()
+    def _renew(self, task, now):
+        token = self._tokens.get(task)
+        if token and now - token.fetched_at < self._renew_s:
+            return token
+        try:
+            return Token(self._api("POST", "/identity/renew", {"task": task}, None)["token"], now)
+        except ApiError as error:
+            log.error("Colonnade: cannot renew the token of task %s: %s", task, error.problem.get("detail") or error)
+            return token
 
 
-_COPIES = {
-    "colonnade_salt.lib": lambda name: {},
-    "colonnade_salt.lib.api": _lib_api,
-    "colonnade_salt.lib.arguments": _lib_arguments,
-    "colonnade_salt.lib.breaker": _lib_breaker,
-    "colonnade_salt.lib.bridge": _lib_bridge,
-    "colonnade_salt.lib.connection": _lib_connection,
-    "colonnade_salt.lib.errors": _lib_errors,
-    "colonnade_salt.lib.explain": _lib_explain,
-    "colonnade_salt.lib.files": _lib_files,
-    "colonnade_salt.lib.fleet": _lib_fleet,
-    "colonnade_salt.lib.inventory": _lib_inventory,
-    "colonnade_salt.lib.masking": _lib_masking,
-    "colonnade_salt.lib.options": _lib_options,
-    "colonnade_salt.lib.outline": _lib_outline,
-    "colonnade_salt.lib.pillar": _lib_pillar,
-    "colonnade_salt.lib.redis_client": _lib_redis_client,
-    "colonnade_salt.lib.seal": _lib_seal,
-    "colonnade_salt.lib.task_tokens": _lib_task_tokens,
-}
+def version_of(tokens):
+    """Return an identifier for a minion's set of tokens that doesn't reveal them."""
+    return hashlib.sha256(json.dumps(tokens, sort_keys=True).encode()).hexdigest() if tokens else NOTHING
+
+
+class Holders:
+    """The minions that may hold tokens. Their ids are saved to a file, so tokens are removed even after a restart."""
+
+    def __init__(self, file):
+        self._file = file
+        try:
+            self._saved = set(json.loads(file.read_text()))
+        except (OSError, ValueError):
+            self._saved = set()
+        # The version that each minion has confirmed, or None.
+        self._held = dict.fromkeys(self._saved)
+        self._sent = {}
+
+    def take_due(self, wanted, now):
+        """Return the minions to update now. One that doesn't confirm is due again after a minute. Raises OSError."""
+        due = {}
+        for minion in sorted({*wanted, *self._held}):
+            version = version_of(wanted.get(minion))
+            sent, sent_at = self._sent.get(minion, (None, 0))
+            if self._held.get(minion) != version and (sent != version or now - sent_at >= RETRY_S):
+                due[minion] = (version, now)
+        self._held.update(dict.fromkeys(due))
+        self._save()
+        self._sent.update(due)
+        return list(due)
+
+    def confirm(self, minion, version):
+        """Record the version that the minion reports it holds."""
+        self._held[minion] = version
+        if version == NOTHING:
+            del self._held[minion]
+
+    def doubt(self, minion):
+        """Mark a minion that has just started for an update, since it may have lost its files or missed a job."""
+        self._sent.pop(minion, None)
+        if minion in self._held:
+            self._held[minion] = None
+
+    def _save(self):
+        if self._saved == set(self._held):
+            return
+        self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        draft = self._file.with_suffix(".new")
+        draft.write_text(json.dumps(sorted(self._held)))
+        os.replace(draft, self._file)
+        self._saved = set(self._held)
+'''
