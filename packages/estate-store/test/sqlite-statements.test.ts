@@ -25,3 +25,14 @@ test('the statements that read a scope, a minion and a pillar are compiled once,
   await read('c');
   assert.equal(authorize.mock.callCount(), asked);
 });
+
+test('counting policies reads only the pillars that have a slash in their name', async (t) => {
+  await using dir = await tempDir('statements');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
+  await store.countPillarsNamed('rule/');
+  const count = prepare.mock.calls.find((call) => call.arguments[0].includes('count(*)'));
+  assert.ok(count);
+  const plan = (count.this as DatabaseSync).prepare(`EXPLAIN QUERY PLAN ${count.arguments[0]}`).all();
+  assert.match(plan.map(({ detail }) => detail).join('\n'), /INDEX pillars_with_slash/u);
+});

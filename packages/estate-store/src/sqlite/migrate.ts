@@ -57,7 +57,7 @@ export function assumeAddedColumns(db: Db): void {
 /** Returns the statements for the additions that the file does not have yet. */
 function missingIn(db: Db, additions: typeof ADDITIONS): readonly string[] {
   const found = db.all<{ name: string }>(`
-    SELECT name FROM sqlite_schema WHERE type = 'table'
+    SELECT name FROM sqlite_schema WHERE type IN ('table', 'index')
     UNION ALL SELECT t.name || '.' || c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`);
   const names = new Set(found.map(({ name }) => name));
   return Object.entries(additions).flatMap(([name, sql]) => (names.has(name) ? [] : [sql]));

@@ -275,7 +275,7 @@ export const MIGRATIONS: readonly string[] = [
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
-/** The tables and columns (`table.column`) added after schema 10. Each is created if it is missing. */
+/** The tables, columns (`table.column`) and indexes added after schema 10. Each is created if it is missing. */
 export const ADDITIONS: Readonly<Record<string, string>> = {
   'masters.serve': 'ALTER TABLE masters ADD COLUMN serve TEXT',
   'tasks.delivery': 'ALTER TABLE tasks ADD COLUMN delivery TEXT',
@@ -384,4 +384,6 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
       iif(is_secret = 1 AND instr(value, '"$outline":"{\\"hidden') > 0, 1, NULL)
     ) VIRTUAL;
     CREATE INDEX pillars_with_outline ON pillars (has_outline, pid) WHERE has_outline IS NOT NULL`,
+  // Only the names of policies usually contain a slash, so other writes don't pay for this index.
+  pillars_with_slash: `CREATE INDEX pillars_with_slash ON pillars (tgt_type, name) WHERE instr(name, '/') > 0`,
 };
