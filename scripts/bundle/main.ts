@@ -42,8 +42,6 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
   const { outputFiles = [], metafile } = await build({
     ...BUNDLE_OPTIONS,
     plugins: PLUGINS,
-    // Logs include the class names of errors.
-    keepNames: true,
     // Each process keeps the whole source in memory. Names aren't minified, so that stack traces stay readable.
     minifyWhitespace: true,
     lineLimit: 200,
@@ -83,9 +81,10 @@ const libraries = ON_DEMAND.map(({ name, library, user }) => {
   return [name, createRequire(manifest).resolve(library)];
 });
 const bundles = await Promise.all([
-  bundle({ colonnade }, { keepNames: false }),
+  bundle({ colonnade }),
   bundle({ ...services, ...WORKERS }),
-  bundle(Object.fromEntries(libraries), { plugins: [] }),
+  // The names of these libraries' classes appear in errors. Keeping names slows down the creation of every closure.
+  bundle(Object.fromEntries(libraries), { plugins: [], keepNames: true }),
 ]);
 const webConsole = await buildConsole();
 const packages = distinct([
