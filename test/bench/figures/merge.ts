@@ -6,8 +6,12 @@ import { askForPillar, type BenchStore, fillBenchEstate, startBenchStack } from 
 import { withProcessorTime } from '../parts/processor.ts';
 import { type Form, startSaltWorkers } from '../parts/salt-workers.ts';
 
-const FLOOR_IS =
+const ECHOES =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
+const FLOOR_IS: Readonly<Record<BenchStore, string>> = {
+  sqlite: ECHOES,
+  mongo: `${ECHOES}, after a linearizable read from the same replica set`,
+};
 const SECRET_BYTES = 200;
 const MANY = 64;
 const WARM_UP_MERGES = 20_000;
@@ -17,7 +21,7 @@ const ONE_REASON =
 const SEALED_REASON =
   '`node:crypto` allocates a new native cipher and several buffers for each message, in both the merger and the client';
 const MANY_REASON =
-  'each group of merges waits for a linearizable read, which three MongoDB members on the same two cores must confirm';
+  'each group of merges also waits for a synced audit record, which audit-sink writes on the same two cores';
 
 /** Measures a merge over the bridge with 20 pillars in 5 scopes, 5 secrets and a 3 KB reply. */
 export const merge: Figure = {
@@ -40,8 +44,9 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<R
   const sealed = bench.connectSealed(credentials);
   const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
   report(`${store}: each reply is ${replyBytes} bytes`);
-  await using floor = await startMergeFloor(replyBytes - SECRET_BYTES);
-  await using recorded = await startMergeFloor(replyBytes - SECRET_BYTES, { recorded: true });
+  const mongoUrl = store === 'mongo' ? bench.place : undefined;
+  await using floor = await startMergeFloor(replyBytes - SECRET_BYTES, { mongoUrl });
+  await using recorded = await startMergeFloor(replyBytes - SECRET_BYTES, { recorded: true, mongoUrl });
   const pids = pidsOf(bench.stack);
   const [one, many] = [
     { concurrency: 1, ms: trialMs },
@@ -121,7 +126,7 @@ function processorRow(store: BenchStore, { ours, floor }: Found<string>, process
     better: 'lower',
     ours: ours.all as Spread,
     floor: floor.all,
-    floorIs: FLOOR_IS,
+    floorIs: FLOOR_IS[store],
     note: processes.map((name) => `${name} ${ours[name]?.median.toFixed(0)}`).join(', '),
   };
 }
@@ -140,7 +145,7 @@ function sealedRow(store: BenchStore, found: Found<string>, processes: readonly 
 }
 
 function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
-  const row = { unit: 'ms', better: 'lower', floorIs: `${FLOOR_IS}, and one synced publish` } as const;
+  const row = { unit: 'ms', better: 'lower', floorIs: `${FLOOR_IS[store]}, and one synced publish` } as const;
   const tail = ours.p99Ms.median / ours.p50Ms.median;
   return [
     against(
@@ -165,7 +170,7 @@ function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
 }
 
 function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
-  const row = { unit: '/s', better: 'higher', floorIs: FLOOR_IS, floor: floor.perSecond } as const;
+  const row = { unit: '/s', better: 'higher', floorIs: FLOOR_IS[store], floor: floor.perSecond } as const;
   const what = `merge, ${store}, at ${MANY}`;
   return [
     against(
@@ -178,7 +183,7 @@ function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
       better: 'lower',
       ours: ours.p99Ms,
       floor: floor.p99Ms,
-      floorIs: FLOOR_IS,
+      floorIs: FLOOR_IS[store],
     },
   ];
 }

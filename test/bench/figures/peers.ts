@@ -6,10 +6,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
 import { tempDir } from '../../support/temp.ts';
-import type { Figure, Row } from '../figure.ts';
+import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { startMergeFloor } from '../floor/merge-floor.ts';
 import { spreadOf } from '../measure.ts';
-import { BENCH_MINION, fillBenchEstate, startBenchStack, warmMerges } from '../parts/bench-stack.ts';
+import {
+  BENCH_MINION,
+  type BenchStore,
+  fillBenchEstate,
+  startBenchStack,
+  warmMerges,
+} from '../parts/bench-stack.ts';
 import { type Peer, type Peers, startPeers } from '../parts/peer-modules.ts';
 
 const run = promisify(execFile);
@@ -30,6 +36,7 @@ const PILLARS = 20;
 const GOAL_MS = 4;
 /** A result within 10% counts as a tie, as in `open`. */
 const LEVEL = 1.1;
+const MONGO_GOAL = 0.7;
 const FLOOR_REPLY_BYTES = 3000;
 const WARMING_MERGES = 20_000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
@@ -42,12 +49,8 @@ export const peers: Figure = {
   name: 'peers',
   about:
     "time in ext_pillar for one compile, compared with Salt's stack, cmd_json, redis, mongo, gpg and vault",
-  async measure({ repeats, report }) {
-    await using bench = await startBenchStack('sqlite');
-    const credentials = await bench.addMaster('m1');
-    const { redisPassword, redisUser, token } = credentials;
-    await fillBenchEstate(bench.api, 'm1');
-    await warmMerges(bench.connectSealed(credentials), WARMING_MERGES);
+  async measure(options) {
+    const { repeats, report } = options;
     await using folder = await tempDir('peers');
     const dir = folder.path;
     const python = await prepareSalt(dir, report);
@@ -55,33 +58,58 @@ export const peers: Figure = {
       Array.from({ length: PILLARS }, (_, i) => [`pillar_${i}`, { n: i, ratio: 0.5, text: 'x'.repeat(150) }]),
     );
     await using salts = await startPeers(dir, BENCH_MINION, pillars, python.command, report);
-    await secretFile(path.join(dir, 'password'), redisPassword);
-    await secretFile(path.join(dir, 'token'), token);
-    const { host, port } = bench.stack.redis;
-    const colonnade = {
-      master: 'm1',
-      host,
-      port,
-      username: redisUser,
-      bridge_key: bench.stack.secrets.bridgeKey?.publicKey,
-      allow_pillar_cache: false,
-      password_file: path.join(dir, 'password'),
-      token_file: path.join(dir, 'token'),
-    };
     await writeMasterConfig(dir, Object.values(salts.peers));
-    const entries = {
-      colonnade: [{ colonnade }],
-      ...Object.fromEntries(Object.entries(salts.peers).map(([name, peer]) => [name, peer.entries])),
-    };
-    const found: Found = { inRow: new Map(), first: [] };
-    for (let i = 0; i < repeats; i++) {
-      const { inRow, first } = await timeOnce(python, dir, entries, report);
-      for (const [name, median] of inRow) found.inRow.set(name, [...(found.inRow.get(name) ?? []), median]);
-      found.first.push(first);
-    }
-    return [...toRows(found, salts), await afterPause(found, repeats)];
+    const time = (store: BenchStore, others: Peers['peers']) =>
+      timeStore(store, others, python, dir, options);
+    const found = await time('sqlite', salts.peers);
+    const onMongo = await rowsOrNone('ext_pillar on mongo', options, async () => {
+      const { vault } = salts.peers;
+      return [mongoRow(await time('mongo', vault === undefined ? {} : { vault }), vault)];
+    });
+    return [...toRows(found, salts), ...onMongo, await afterPause(found, repeats)];
   },
 };
+
+/** Starts Colonnade on a store, and lets its module take turns with the others. */
+async function timeStore(
+  store: BenchStore,
+  others: Peers['peers'],
+  python: Python,
+  dir: string,
+  { repeats, report }: BenchOptions,
+): Promise<Found> {
+  await using bench = await startBenchStack(store);
+  const credentials = await bench.addMaster('m1');
+  const { redisPassword, redisUser, token } = credentials;
+  await fillBenchEstate(bench.api, 'm1');
+  await warmMerges(bench.connectSealed(credentials), WARMING_MERGES);
+  await secretFile(path.join(dir, 'password'), redisPassword);
+  await secretFile(path.join(dir, 'token'), token);
+  const { host, port } = bench.stack.redis;
+  const colonnade = {
+    master: 'm1',
+    host,
+    port,
+    username: redisUser,
+    bridge_key: bench.stack.secrets.bridgeKey?.publicKey,
+    allow_pillar_cache: false,
+    password_file: path.join(dir, 'password'),
+    token_file: path.join(dir, 'token'),
+  };
+  const entries = {
+    colonnade: [{ colonnade }],
+    ...Object.fromEntries(Object.entries(others).map(([name, peer]) => [name, peer.entries])),
+  };
+  const found: Found = { inRow: new Map(), first: [] };
+  for (let i = 0; i < repeats; i++) {
+    const { inRow, first } = await timeOnce(python, dir, entries, report);
+    for (const [name, median] of inRow) found.inRow.set(name, [...(found.inRow.get(name) ?? []), median]);
+    found.first.push(first);
+  }
+  return found;
+}
+
+type Python = { command: string; env: NodeJS.ProcessEnv };
 
 /**
  * Each round's time in milliseconds: `inRow` for every module's consecutive compiles, and `first` for Colonnade's first
@@ -110,6 +138,22 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
     rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
   }
   return rows;
+}
+
+function mongoRow({ inRow }: Found, vault: Peer | undefined): Row {
+  const ours = spreadOf(inRow.get('colonnade') ?? []);
+  const row = {
+    what: "time in ext_pillar on MongoDB, and Salt's vault",
+    unit: 'ms',
+    better: 'lower',
+    ours,
+  } as const;
+  const theirs = inRow.get('vault');
+  if (vault === undefined || theirs === undefined)
+    return { ...row, note: 'vault is unavailable on this machine' };
+  const reason =
+    'each merge waits for a linearizable read, which three MongoDB members on the same cores confirm';
+  return against({ ...row, floor: spreadOf(theirs), floorIs: vault.is, reason }, { atMost: MONGO_GOAL });
 }
 
 /**
@@ -145,7 +189,7 @@ async function afterPause({ first }: Found, repeats: number): Promise<Row> {
  * pause
  */
 async function timeOnce(
-  { command, env }: { command: string; env: NodeJS.ProcessEnv },
+  { command, env }: Python,
   dir: string,
   entries: object,
   report: (text: string) => void,
@@ -180,10 +224,7 @@ async function timeOnce(
   };
 }
 
-async function prepareSalt(
-  dir: string,
-  report: (text: string) => void,
-): Promise<{ command: string; env: NodeJS.ProcessEnv }> {
+async function prepareSalt(dir: string, report: (text: string) => void): Promise<Python> {
   report('preparing Salt 3008 and the extensions that replace its former modules');
   const requirements = await readRequirements(path.join(salt, 'requirements-3008.txt'));
   const command = await ensureVenv('salt-3008', requirements);

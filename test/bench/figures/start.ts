@@ -8,18 +8,24 @@ import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
 import { tempDir } from '../../support/temp.ts';
 import { installRelease, RELEASES } from '../../upgrade/release.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { against, type Figure, type Row } from '../figure.ts';
+import { interleave, spreadOf } from '../measure.ts';
+import { processorUs } from '../parts/processor.ts';
 
 const IDLE_MS = 10_000;
+/** V8 keeps compiling and collecting garbage for a while after startup. */
+const SETTLE_MS = 30_000;
+/** Long enough to include the jobs that run once a minute. */
+const IDLE_CPU_MS = 60_000;
+const IDLE_GOAL_PERCENT = 2;
 const COMMANDS = 10;
 const EARLIER = `\`npm start\` of commit ${RELEASES['0.2']}`;
 
-/** Measures the installed package: its startup time, the memory of its idle services, and one CLI command. */
+/** Measures the installed package: its startup time, its memory and CPU time while idle, and one CLI command. */
 export const start: Figure = {
   name: 'start',
   about:
-    'warm start time and idle memory compared with release 0.2, and one command compared with bare Node.js',
+    'warm start time and idle memory compared with release 0.2, idle CPU time with 0.4, and one command compared with bare Node.js',
   async measure({ repeats }) {
     // Disable the shared compile cache, so that both releases start as they would for a user.
     delete process.env.NODE_COMPILE_CACHE;
@@ -63,6 +69,7 @@ export const start: Figure = {
         },
         { atMost: 0.5 },
       ),
+      await measureIdle(started.pid),
       against(
         {
           ...row('`colonnade whoami`', 'ms'),
@@ -86,13 +93,45 @@ async function measureStart(program: string, dir: string) {
   return { ms, mib };
 }
 
-/** Sums proportional set sizes in MiB, so that shared pages, such as those of Node.js itself, count only once. */
-function memoryOfServices(root: number): number {
+/** Both releases sit idle during the same minute, so that the machine's other load affects them equally. */
+async function measureIdle(ours: number): Promise<Row> {
+  await using dir = await tempDir('start');
+  const program = path.join(await installRelease(RELEASES['0.4']), 'scripts', 'colonnade.mjs');
+  await using earlier = await startAsUser(program, dir.path, []);
+  await sleep(SETTLE_MS);
+  const percentOf = async (root: number) => {
+    const pids = [root, ...processesBelow(root).map(([pid]) => Number(pid))];
+    const usedUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+    const beforeUs = usedUs();
+    await sleep(IDLE_CPU_MS);
+    return spreadOf([(100 * (usedUs() - beforeUs)) / (1000 * IDLE_CPU_MS)]);
+  };
+  const [percent, floor] = await Promise.all([percentOf(ours), percentOf(earlier.pid)]);
+  return {
+    what: 'CPU time of all idle processes, with NATS and Redis',
+    unit: '% of a core',
+    better: 'lower',
+    ours: percent,
+    floor,
+    floorIs: `\`colonnade start\` of commit ${RELEASES['0.4']}`,
+    goal: { text: `≤ ${IDLE_GOAL_PERCENT}%`, met: percent.median <= IDLE_GOAL_PERCENT },
+    reason:
+      'NATS and Redis run timers of their own, and the services poll so that they notice failures quickly',
+  };
+}
+
+/** Returns the ID, parent and arguments of each descendant of a process. */
+function processesBelow(root: number): string[][] {
   const lines = execFileSync('ps', ['-eo', 'pid=,ppid=,args='], { encoding: 'utf8' }).split('\n');
   const processes = lines.map((line) => line.trim().split(/\s+/u));
   const below = (pid: string): string[][] =>
     processes.filter(([, parent]) => parent === pid).flatMap((one) => [one, ...below(String(one[0]))]);
-  const services = below(String(root)).filter((words) =>
+  return below(String(root));
+}
+
+/** Sums proportional set sizes in MiB, so that shared pages, such as those of Node.js itself, count only once. */
+function memoryOfServices(root: number): number {
+  const services = processesBelow(root).filter((words) =>
     /(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger)(?:\.cjs|\/src\/main\.ts)$/u.test(
       String(words[3]),
     ),

@@ -3,15 +3,17 @@
 import process from 'node:process';
 import { connect } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
+import { MongoClient } from 'mongodb';
 
 type Read = [stream: string, entries: [id: string, fields: string[]][]][] | null;
 
-const { FLOOR_REDIS = '', FLOOR_NATS, FLOOR_ENVELOPES = '', FLOOR_REPLY_BYTES } = process.env;
+const { FLOOR_REDIS = '', FLOOR_NATS, FLOOR_MONGO, FLOOR_ENVELOPES = '', FLOOR_REPLY_BYTES } = process.env;
 const options = { protocol: 2, disableClientInfo: true } as const;
 const reader = new Redis(FLOOR_REDIS, options);
 const commands = new Redis(FLOOR_REDIS, { ...options, enableAutoPipelining: true });
 const nats = await connect({ servers: FLOOR_NATS ?? '' });
 const padding = 'x'.repeat(Number(FLOOR_REPLY_BYTES));
+const readClock = FLOOR_MONGO === undefined ? undefined : await openClock(FLOOR_MONGO);
 
 await commands.xgroup('CREATE', 'floor:req', 'floor', '0', 'MKSTREAM').catch(() => {});
 process.stdout.write('ready\n');
@@ -33,7 +35,24 @@ for (;;) {
   for (const [, entries] of read ?? []) for (const [id] of entries) void answer(id);
 }
 
+/** Returns a linearizable read. Requests that arrive during one read share the next, as they do in a merger. */
+async function openClock(url: string): Promise<() => Promise<unknown>> {
+  const meta = (await MongoClient.connect(url)).db('floor').collection<{ _id: string }>('meta');
+  await meta.replaceOne({ _id: 'clock' }, {}, { upsert: true });
+  let running: Promise<unknown> = Promise.resolve();
+  let next: Promise<unknown> | undefined;
+  return () => {
+    next ??= running.then(() => {
+      next = undefined;
+      running = meta.findOne({ _id: 'clock' }, { readConcern: { level: 'linearizable' } });
+      return running;
+    });
+    return next;
+  };
+}
+
 async function answer(id: string): Promise<void> {
+  await readClock?.();
   const message = await nats.request('floor.open', FLOOR_ENVELOPES, { timeout: 10_000 });
   const reply = JSON.stringify({ id, ok: true, pillar: { opened: message.json<string[]>(), padding } });
   const key = `floor:rep:${id}`;

@@ -17,8 +17,12 @@ const SECRETS = 5;
  * Starts the baseline for a merge: two processes that do one Redis Streams echo, one NATS echo and five decryptions
  * with node:crypto. It does no authorization, validation, storage or merging.
  * @param recorded makes each request also wait for one synced publish, the minimum cost of an audit record
+ * @param mongoUrl makes each request also wait for a linearizable read from this replica set
  */
-export async function startMergeFloor(replyBytes: number, { recorded = false } = {}): Promise<MergeFloor> {
+export async function startMergeFloor(
+  replyBytes: number,
+  { recorded = false, mongoUrl }: { recorded?: boolean; mongoUrl?: string | undefined } = {},
+): Promise<MergeFloor> {
   const started = new AsyncDisposableStack();
   try {
     const dir = started.use(await tempDir('floor')).path;
@@ -41,6 +45,7 @@ export async function startMergeFloor(replyBytes: number, { recorded = false } =
       FLOOR_RECORDED: String(recorded),
       FLOOR_ENVELOPES: JSON.stringify(envelopes),
       FLOOR_REPLY_BYTES: String(replyBytes),
+      ...(mongoUrl === undefined ? {} : { FLOOR_MONGO: mongoUrl }),
     };
     const kms = started.use(await startPart(dir, 'echo-kms', env));
     const merger = started.use(await startPart(dir, 'echo-merger', env));
