@@ -5,6 +5,7 @@ import {
   HEADER_TRACEPARENT,
   inboxPrefix,
 } from '@colonnade/contracts';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { createPullWait, type PullResult, type PullWait } from './pull-wait.ts';
@@ -77,9 +78,14 @@ type Held = Delivery & { readonly reply: string };
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
   const held = new Set<Held>();
   const requests = openRequests(connection, consumer, held);
-  const heartbeat = setInterval(() => {
-    for (const { reply } of held) connection.publish(reply, WORKING);
-  }, consumer.ackWaitMs / 3);
+  // No `logFailure`: publishing fails only on a closed connection, which the next pull reports.
+  const heartbeat = startJob({
+    everyMs: consumer.ackWaitMs / 3,
+    waitsFirst: true,
+    run() {
+      for (const { reply } of held) connection.publish(reply, WORKING);
+    },
+  });
   const release = (deliveries: readonly Delivery[]) => {
     for (const one of deliveries) held.delete(one as Held);
   };
@@ -103,7 +109,7 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
       }
     },
     async [Symbol.asyncDispose]() {
-      clearInterval(heartbeat);
+      await heartbeat.stop();
       // The last pull may still be open on the server, and would receive the messages that are being returned.
       await requests.close();
       if (connection.isClosed()) return;

@@ -82,6 +82,19 @@ describe('a job', () => {
     assert.deepEqual([eager.rounds, late.rounds, rare.rounds], [[0, 100, 200], [100, 200], [0]]);
   });
 
+  test('jobs that start at different times come to wake up together, and never pause for longer', async (t) => {
+    const pass = fakeClock(t);
+    await pass(130);
+    await using often = observe({ everyMs: 500 });
+    await pass(750);
+    await using seldom = observe({ everyMs: 2000 });
+    await using exact = observe({ everyMs: 1000, run: () => ({ pauseMs: 2000 }) });
+    await pass(5200);
+    assert.deepEqual(often.rounds.slice(0, 4), [130, 500, 1000, 1500]);
+    assert.deepEqual(seldom.rounds, [880, 2380, 4000, 6000]);
+    assert.deepEqual(exact.rounds, [880, 2880, 4880]);
+  });
+
   test('continues immediately when there is more work, and can choose its next pause', async (t) => {
     const pass = fakeClock(t);
     const answers = ['more', 'more', { pauseMs: 30 }] as const;
@@ -89,7 +102,7 @@ describe('a job', () => {
     await using job = observe({ everyMs: 100, run: () => answers[round++] });
     await job.idle();
     await pass(130);
-    assert.deepEqual(job.rounds, [0, 0, 0, 30, 130]);
+    assert.deepEqual(job.rounds, [0, 0, 0, 30, 100]);
   });
 
   test('yields to the event loop even if it never pauses', async () => {

@@ -1,4 +1,5 @@
-import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, mergerRefresh, startCall, zMasterId, zMinionId } from '@colonnade/contracts';
@@ -59,8 +60,9 @@ type RefreshDeps = {
  */
 export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Promise<void> {
   const folder = refreshFolder(deps.config.stateDir);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const entries = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isFile());
+  // The folder is almost always empty, and listing it takes less time than waking another thread would.
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
   const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(UNFINISHED));
   deps.telemetry.refreshesWait(names.length);
   const failures: unknown[] = [];

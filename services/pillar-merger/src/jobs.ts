@@ -6,7 +6,7 @@ import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Refusals } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
 import type { MemberWatch } from './bridge/members.ts';
-import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
+import { claimAbandoned, guardStreams, keepClaims, removeDead } from './bridge/recovery.ts';
 import type { RefusalWatch } from './bridge/redis-refusals.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
 import { type Outcomes, SEND_EVERY_MS } from './outcomes.ts';
@@ -39,9 +39,15 @@ export function mergerJobs(parts: Parts) {
     // functions.
     beat: { ...onRedis, everyMs: 1000, run: session.beat },
     guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
-    claimAbandoned: {
+    keepClaims: {
       ...onRedis,
       everyMs: Math.ceil(recovery.claimIdleMs / 3),
+      when: isPrepared,
+      run: () => keepClaims(recovery),
+    },
+    claimAbandoned: {
+      ...onRedis,
+      everyMs: Math.min(recovery.claimIdleMs, 500),
       when: isPrepared,
       run: () => claimAbandoned(recovery),
     },

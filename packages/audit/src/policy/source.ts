@@ -79,6 +79,8 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     // A half-written file can be a valid policy, so wait until the file has been unchanged for one polling interval.
     if (now !== state && now === seen) reload();
     seen = now;
+    // Unlike `everyMs`, this pause is never shortened.
+    return { pauseMs: pollMs };
   };
   const watching = startJob({
     everyMs: pollMs,

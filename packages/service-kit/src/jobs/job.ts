@@ -6,7 +6,7 @@ import { holdLease, type LeaseTerms } from './lease.ts';
 
 /** Background work that a service runs in rounds. All times are in milliseconds. */
 export type Job = {
-  /** The pause after a round. Without it, the job waits until it is woken. */
+  /** The longest pause after a round: see `sharedPauseMs`. Without it, the job waits until it is woken. */
   everyMs?: number | undefined;
   /** Start with a pause instead of a round. */
   waitsFirst?: boolean;
@@ -59,6 +59,9 @@ export type RunningJob = AsyncDisposable & {
 
 const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
+const SECOND_MS = 1000;
+/** A timer can fire this much earlier than the wall clock expects. */
+const EARLY_TIMER_MS = 2;
 /** Node.js fires a timer immediately if its delay is longer than this. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
@@ -98,7 +101,7 @@ export function startJob(job: Job): RunningJob {
         const next = await runRound(job, signal);
         inARow = 0;
         job.flow?.recovered();
-        await rest(next === 'more' ? 0 : (next?.pauseMs ?? job.everyMs), true);
+        await rest(next === 'more' ? 0 : (next?.pauseMs ?? sharedPauseMs(job.everyMs)), true);
       } catch (error) {
         // A round that was interrupted by `stop` doesn't count as a failure.
         if (signal.aborted) break;
@@ -133,6 +136,18 @@ export function startJob(job: Job): RunningJob {
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+/**
+ * Shortens a pause so that it ends on a whole second, or on an even fraction of one. Waking up costs an idle process
+ * more than its rounds do, and this lets its jobs wake up together.
+ */
+function sharedPauseMs(everyMs: number | undefined): number | undefined {
+  if (!everyMs) return everyMs;
+  const stepMs = Math.min(everyMs, SECOND_MS);
+  if (everyMs % stepMs !== 0 || SECOND_MS % stepMs !== 0) return everyMs;
+  const lateMs = ((Date.now() + EARLY_TIMER_MS) % stepMs) - EARLY_TIMER_MS;
+  return everyMs - Math.min(Math.max(0, lateMs), stepMs / 2);
 }
 
 async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {

@@ -1,4 +1,5 @@
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Redis } from 'ioredis';
 import { forgetConsumer } from './functions.ts';
 import { MAX_DELIVERIES } from './handle-entry.ts';
@@ -43,27 +44,39 @@ export async function guardStreams({ commands, session, streams }: RecoveryOptio
 }
 
 /**
- * Takes over entries that another merger abandoned, and renews the claims on this merger's own entries, so that a slow
- * response is not mistaken for a dead merger.
+ * Takes over entries that another merger abandoned. The next round comes sooner while any entry is pending, because
+ * only such an entry can turn out to be abandoned before the usual pause is over.
  */
-export async function claimAbandoned(options: RecoveryOptions): Promise<void> {
-  try {
-    await keepOwn(options);
-    if (options.isDraining()) return;
-    await Promise.all(options.streams.masters.map((master) => takeOver(master, options)));
-  } catch (thrown) {
-    if (isNoGroup(thrown)) options.session.invalidate();
-    else throw fromRedisError(thrown);
-  }
+export async function claimAbandoned(options: RecoveryOptions): Promise<NextRound> {
+  const { commands, session, streams, claimIdleMs } = options;
+  if (options.isDraining()) return;
+  const look = async (master: string): Promise<boolean> => {
+    const [pending] = await commands.xpending(bridgeRequestKey(master), BRIDGE_GROUP);
+    if (pending === 0) return false;
+    await takeOver(master, options);
+    return true;
+  };
+  const found = await Promise.all(streams.masters.map(look)).catch(noticeLostGroup(session));
+  if (found?.includes(true)) return { pauseMs: Math.ceil(claimIdleMs / 3) };
 }
 
-/** JUSTID resets the idle time and does not count as a delivery. */
-async function keepOwn({ commands, consumer, inFlight }: RecoveryOptions): Promise<void> {
+/**
+ * Renews the claims on this merger's own entries, so that a slow response is not mistaken for a dead merger. JUSTID
+ * resets the idle time and does not count as a delivery.
+ */
+export async function keepClaims({ commands, consumer, session, inFlight }: RecoveryOptions): Promise<void> {
   await Promise.all(
     [...inFlight.byMaster()].map(([master, ids]) =>
       commands.call('XCLAIM', bridgeRequestKey(master), BRIDGE_GROUP, consumer, '0', ...ids, 'JUSTID'),
     ),
-  );
+  ).catch(noticeLostGroup(session));
+}
+
+function noticeLostGroup(session: Session): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (!isNoGroup(thrown)) throw fromRedisError(thrown);
+    session.invalidate();
+  };
 }
 
 async function takeOver(master: string, options: RecoveryOptions): Promise<void> {
