@@ -26,6 +26,7 @@ export { GENERATED_TEXT, isStandIn } from './outlines/stand-ins.ts';
 export { type EstateView, type Plan, planMerge } from './plan.ts';
 export { hasDefinitions, withPolicies } from './policies.ts';
 export { type Candidate, factOf, fitRuled, ruleHolds } from './rules/holds.ts';
+export { createMatcher } from './rules/matcher.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { targetOfEnv } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';

@@ -13,15 +13,20 @@ export type CollectionTree = {
 
 export function createCollectionTree(records: readonly CollectionRecord[]): CollectionTree {
   const byId = new Map(records.map((record) => [record.id, record]));
+  const branches = new Map<string, readonly string[]>();
   return {
     get: (id) => byId.get(id),
     branch(id) {
+      const known = branches.get(id);
+      if (known !== undefined) return known;
       const branch: string[] = [];
       for (let at = byId.get(id); at !== undefined; at = parentOf(at, byId)) {
         if (branch.push(at.id) > LIMITS.collectionDepth) {
           throw new ColonnadeError('internal', 'the collection tree is deeper than its limit');
         }
       }
+      // Callers choose the IDs, so keeping the unknown ones would let the map grow without bounds.
+      if (branch.length > 0) branches.set(id, branch);
       return branch.reverse();
     },
   };

@@ -3,7 +3,7 @@
  * only to the last `*`, so the time is at most the product of the two lengths for any pattern.
  */
 export function matchesGlob(glob: string, text: string): boolean {
-  const [wanted, given] = [glob.includes('[') ? partsOf(glob) : [...glob], [...text]];
+  const [wanted, given] = [recallParts(glob), [...text]];
   let [at, from] = [0, 0];
   let star = -1;
   let resume = 0;
@@ -29,6 +29,20 @@ type Part = string | ((character: string) => boolean);
 
 function fits(part: Part | undefined, character: string): boolean {
   return typeof part === 'function' ? part(character) : part === '?' || part === character;
+}
+
+/** A rule matches the same few globs against every minion. */
+const parsed = new Map<string, readonly Part[]>();
+const MOST_PARSED = 2000;
+
+function recallParts(glob: string): readonly Part[] {
+  let parts = parsed.get(glob);
+  if (parts === undefined) {
+    if (parsed.size === MOST_PARSED) parsed.clear();
+    parts = partsOf(glob);
+    parsed.set(glob, parts);
+  }
+  return parts;
 }
 
 function partsOf(glob: string): Part[] {

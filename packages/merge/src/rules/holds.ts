@@ -35,10 +35,13 @@ function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefine
     const truth = truthOf(rule.not, candidate);
     return truth === undefined ? undefined : !truth;
   }
-  const { master, id, facts } = candidate;
-  if (rule.field === 'minion_id') return conditionHolds(rule, id);
-  if (rule.field === 'master') return conditionHolds(rule, master);
-  return facts && conditionHolds(rule, factOf(rule.field, facts));
+  const isKnown = candidate.facts !== undefined || rule.field === 'minion_id' || rule.field === 'master';
+  return isKnown ? conditionHolds(rule, fieldOf(rule.field, candidate)) : undefined;
+}
+
+export function fieldOf(field: string, { master, id, facts }: Candidate): Value | undefined {
+  if (field === 'minion_id') return id;
+  return field === 'master' ? master : facts && factOf(field, facts);
 }
 
 /**
@@ -92,7 +95,7 @@ function isSame(item: Value, value: RuleValue): boolean {
   return valuesEqual(item, value);
 }
 
-function itemsOf(value: Value | undefined): readonly Value[] {
+export function itemsOf(value: Value | undefined): readonly Value[] {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : [value];
 }

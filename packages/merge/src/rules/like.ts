@@ -6,12 +6,16 @@ import { canonicalText, isMapping, type Value } from '@colonnade/value';
  */
 export function isLike(fact: Value, pattern: string): boolean {
   const glob = pattern.toLowerCase();
+  return likeTextsOf(fact).some((text) => matchesGlob(glob, text));
+}
+
+export function likeTextsOf(fact: Value): string[] {
   const texts = Array.isArray(fact)
     ? fact.flatMap((item) => [textOf(item), ...keysIn(item)])
     : isMapping(fact)
       ? keysIn(fact)
       : [textOf(fact)];
-  return texts.some((text) => matchesGlob(glob, text.toLowerCase()));
+  return texts.map((text) => text.toLowerCase());
 }
 
 function keysIn(value: Value): string[] {

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { CollectionRule } from '@colonnade/contracts';
+import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fc } from '../../../../test/support/property.ts';
+import { type Candidate, ruleHolds } from './holds.ts';
+import { createMatcher } from './matcher.ts';
+
+const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 2 });
+const text = textOf('a', 'A', '1', '[', '😀');
+const scalar = fc.oneof(text, text, fc.constant(1n));
+const field = fc.constantFrom('minion_id', 'roles', 'properties.x');
+const pattern = textOf('a', 'A', '1', '*', '?', '[', '[aA]', '😀');
+const { rule } = fc.letrec<{ rule: unknown }>((tie) => ({
+  rule: fc.oneof(
+    { maxDepth: 2 },
+    fc.record({ field, op: fc.constantFrom('eq', 'ne'), value: scalar }),
+    fc.record({ field, op: fc.constant('in'), values: fc.array(scalar, { maxLength: 2 }) }),
+    fc.record({ field, op: fc.constantFrom('glob', 'like'), pattern }),
+    fc.record({ not: tie('rule') }),
+    fc.record({ all: fc.array(tie('rule'), { maxLength: 2 }) }),
+    fc.record({ any: fc.array(tie('rule'), { maxLength: 2 }) }),
+  ),
+}));
+const property = fc.oneof(
+  scalar,
+  fc.array(scalar, { maxLength: 2 }),
+  fc.dictionary(text, scalar, { maxKeys: 2 }),
+);
+const facts = fc.record({ roles: fc.array(text, { maxLength: 2 }), properties: fc.record({ x: property }) });
+const candidate = fc.record({
+  master: fc.constant('m'),
+  id: text,
+  facts: fc.option(facts, { nil: undefined }),
+});
+
+test('the matcher finds exactly the rules that hold', () => {
+  const rules = fc.sample(rule, 500).map((one, n) => ({ id: `c${n}`, rule: one as CollectionRule }));
+  const match = createMatcher(rules);
+  for (const one of fc.sample(candidate, generatedCases(4000)) as Candidate[])
+    assert.deepEqual(
+      match(one),
+      rules.filter(({ rule }) => ruleHolds(rule, one)).map(({ id }) => id),
+    );
+});
+
+test("the matcher doesn't evaluate rules that ask for other values", () => {
+  const read = new Set<number>();
+  const rules = Array.from({ length: 100 }, (_, n) => ({
+    id: `c${n}`,
+    get rule(): CollectionRule {
+      read.add(n);
+      return { field: 'minion_id', op: 'glob', pattern: `web${n}-*` };
+    },
+  }));
+  const match = createMatcher(rules);
+  read.clear();
+  assert.deepEqual([match({ master: 'm', id: 'web7-a', facts: undefined }), [...read]], [['c7'], [7]]);
+});

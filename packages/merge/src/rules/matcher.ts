@@ -1,0 +1,65 @@
+// Finds the rules that match a minion without evaluating them all, because large fleets also have many rules.
+import type { CollectionRule } from '@colonnade/contracts';
+import { type Candidate, fieldOf, itemsOf, ruleHolds } from './holds.ts';
+import { likeTextsOf } from './like.ts';
+
+/** A text that a field must begin with. `isLike` compares the way that the `like` operator does. */
+type Clue = { field: string; isLike: boolean; prefix: string };
+type Index = Omit<Clue, 'prefix'> & { lengths: Set<number>; byPrefix: Map<string, number[]> };
+
+/** Returns a function that lists the IDs of the rules that hold for a minion, in the order of `rules`. */
+export function createMatcher(
+  rules: readonly { id: string; rule: CollectionRule }[],
+): (candidate: Candidate) => string[] {
+  const indexes = new Map<string, Index>();
+  const unindexed: number[] = [];
+  for (const [position, { rule }] of rules.entries()) {
+    const clues = cluesOf(rule);
+    if (clues === undefined) unindexed.push(position);
+    for (const { field, isLike, prefix } of clues ?? []) {
+      const key = `${isLike} ${field}`;
+      const index = indexes.get(key) ?? { field, isLike, lengths: new Set(), byPrefix: new Map() };
+      indexes.set(key, index);
+      index.lengths.add(prefix.length);
+      if (!index.byPrefix.has(prefix)) index.byPrefix.set(prefix, []);
+      index.byPrefix.get(prefix)?.push(position);
+    }
+  }
+  return (candidate) => {
+    const positions = new Set(unindexed);
+    for (const index of indexes.values())
+      for (const text of textsOf(index, candidate))
+        for (const length of index.lengths)
+          for (const position of index.byPrefix.get(text.slice(0, length)) ?? []) positions.add(position);
+    return [...positions]
+      .sort((a, b) => a - b)
+      .map((position) => rules[position] as (typeof rules)[number])
+      .filter(({ rule }) => ruleHolds(rule, candidate))
+      .map(({ id }) => id);
+  };
+}
+
+/** A minion that matches the rule fits at least one of its clues. Returns undefined if the rule offers none. */
+function cluesOf(rule: CollectionRule): Clue[] | undefined {
+  if ('all' in rule) return rule.all.map(cluesOf).find((clues) => clues !== undefined);
+  if ('any' in rule) {
+    const parts = rule.any.map(cluesOf);
+    return parts.every((clues) => clues !== undefined) ? parts.flat() : undefined;
+  }
+  if ('not' in rule) return undefined;
+  const { field, op } = rule;
+  if (op === 'glob' || op === 'like') {
+    const isLike = op === 'like';
+    const [prefix] = (isLike ? rule.pattern.toLowerCase() : rule.pattern).split(/[*?[]/u);
+    return prefix ? [{ field, isLike, prefix }] : undefined;
+  }
+  const values = op === 'eq' ? [rule.value] : op === 'in' ? rule.values : undefined;
+  if (!values?.every((value) => typeof value === 'string')) return undefined;
+  return values.map((prefix) => ({ field, isLike: false, prefix }));
+}
+
+function textsOf({ field, isLike }: Index, candidate: Candidate): string[] {
+  const value = fieldOf(field, candidate);
+  if (value === undefined) return [];
+  return isLike ? likeTextsOf(value) : itemsOf(value).filter((item) => typeof item === 'string');
+}
