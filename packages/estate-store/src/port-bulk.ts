@@ -2,6 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
+import type { MinionPick } from './records/rows.ts';
 import type { Clock } from './records/traces.ts';
 
 /**
@@ -49,6 +50,10 @@ export interface PickReads {
   pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
   /** Keys are `master/id`. */
   pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
+  /** Returns `master/id` keys in no particular order. It reads only an index, so it can return a whole estate's. */
+  pickMinionKeys(pick: MinionPick): Promise<readonly string[]>;
+  /** Returns the collections in key order, as the same object until one of them changes. */
+  listCollections(): Promise<readonly Records['collections'][]>;
 }
 
 /** A consistent view of the estate for long reads. It pins a snapshot, so it must be disposed of. */

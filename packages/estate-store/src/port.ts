@@ -34,8 +34,8 @@ export type EstateQuery = {
   minions: readonly { master: string; id: string }[];
   tasks?: readonly string[];
   /**
-   * Keys are `master/id`. Inventory changes record no change key, so the result is valid only at the snapshot's own
-   * clock.
+   * Keys are `master/id`. Not every change to an inventory records a change key, so the result is valid only at the
+   * snapshot's own clock.
    */
   inventories?: readonly string[];
 };

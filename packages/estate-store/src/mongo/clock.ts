@@ -20,6 +20,14 @@ export async function readClock(tables: Tables, within: { session: ClientSession
 }
 
 /**
+ * Reads the clock the way that single records are read: confirmed by a majority, but without asking it again.
+ * @throws ColonnadeError
+ */
+export async function readConfirmedClock({ tables, limit }: Connection): Promise<ReadClock> {
+  return toClock(await tables.meta.findOne({ _id: 'clock' }, limit));
+}
+
+/**
  * Reads a clock that includes every write acknowledged before this call. The server confirms with a majority that it is
  * still the primary.
  * @throws ColonnadeError `unavailable`, also when there is no estate yet

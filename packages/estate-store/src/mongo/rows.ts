@@ -244,8 +244,18 @@ export function createRows(tables: Tables, within: object) {
     async hasMinion({ masters, inEach }) {
       const wheres = [{ master: masters }, ...inEach.map((collections) => ({ collections }))];
       const options = { ...within, hint: indexFor('minions', wheres.at(-1) ?? {}), projection: { _id: 1 } };
-      const all = wheres.map((where) => filterOf('minions', where));
+      const all = wheres.map((where) => filterOf('minions', where)).reverse();
       return (await of('minions').findOne({ $and: all }, options)) !== null;
+    },
+    async findMinionKeys({ collections, limit = 0 }) {
+      const options = {
+        ...within,
+        hint: indexFor('minions', { collections }),
+        projection: { _id: 1 },
+        limit,
+      };
+      const found = await of('minions').find(filterOf('minions', { collections }), options).toArray();
+      return found.map(({ _id }) => String(_id));
     },
     async count(table, where, max) {
       const options = { ...within, hint: indexFor(table, where), limit: max };

@@ -1,5 +1,6 @@
 import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
+import type { CollectionCache } from '../reads/collection-cache.ts';
 import { createPickReads } from '../reads/picks.ts';
 import { isAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
@@ -15,7 +16,7 @@ const PAGE_ROWS = 100;
  * (`transactionLifetimeLimitSeconds`), after which reads fail with `unavailable`. A snapshot session would last five
  * minutes, but not every MongoDB-compatible server supports those.
  */
-export async function openView(connection: Connection): Promise<EstateView> {
+export async function openView(connection: Connection, cache: CollectionCache): Promise<EstateView> {
   const newest = await readNewestClock(connection);
   const session = connection.client.startSession();
   try {
@@ -28,6 +29,12 @@ export async function openView(connection: Connection): Promise<EstateView> {
     return {
       ...createPickReads((run) => connection.use(async () => await run(rows))),
       clock: { incarnation, tick },
+      async listCollections() {
+        const entry = await connection.use(() => cache.read(rows, clock));
+        // A snapshot can include writes that the majority has yet to confirm.
+        const isConfirmed = incarnation === newest.incarnation && tick === newest.tick;
+        return isConfirmed ? cache.keep(entry) : entry.collections;
+      },
       pages: (table) =>
         readPages(connection, table, {
           session,

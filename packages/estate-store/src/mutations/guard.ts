@@ -51,7 +51,8 @@ export async function makeGuardedTick(
   return await transaction.makeTick(head, async (tx) => {
     const seen: Seen = { keys: new Set(), inventories: [], advanced: new Set(), settings: new Set() };
     const change = (key: ChangeKey) => {
-      seen.keys.add(key);
+      // An inventory counts only if `watch` has found that it is not harmless.
+      if (!key.startsWith('inventory:')) seen.keys.add(key);
       tx.change(key);
     };
     await run({ ...tx, change, watch: (mutation) => watch(tx, seen, mutation) });
@@ -97,6 +98,7 @@ async function judge(tx: Tx, protections: readonly ProtectionRecord[], seen: See
     listMasters: () => rows.find('masters'),
     pickMinions: (some: readonly string[]) => rows.getAll('minions', some),
     hasMinion: rows.hasMinion,
+    listChildren: (parentId: readonly string[]) => rows.find('collections', { where: { parentId } }),
   };
   const others = protections.filter((one) => !isChanged(one));
   return [...always, ...(await findHits(others, await readTouched(tx, seen), fleet))];
@@ -108,7 +110,6 @@ async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
     (key) => /^(?:scope:(?:task:)?|minion:|master:|task:)/u.exec(key)?.[0] ?? '',
   );
   const idsOf = (kind: string) => (byKind.get(kind) ?? []).map((key) => key.slice(kind.length));
-  const collections = await tx.rows.find('collections');
   const hasUnknown = idsOf('').some((key) => key !== 'collections' || seen.collections === undefined);
   const masters = [...(await readSides(tx, 'masters', idsOf('master:')))].filter(
     ([, [was, is]]) => !isDeepStrictEqual(was?.envs, is?.envs) || was?.serve !== is?.serve,
@@ -123,7 +124,7 @@ async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
   return {
     // Treat a change that the guard cannot classify as affecting every minion.
     scopes: hasUnknown ? ['base'] : idsOf('scope:'),
-    collections: [seen.collections ?? collections, collections],
+    collections: seen.collections && [seen.collections, await tx.rows.find('collections')],
     minions: await readSides(tx, 'minions', idsOf('minion:')),
     masters: masters.map(([id]) => id),
     tasks,

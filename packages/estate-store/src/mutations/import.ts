@@ -16,7 +16,7 @@ type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setStat
 type OfRepository =
   | ('pillar.delete' | 'collection.delete' | 'schema.delete' | 'minion.ruled')
   | ('pillar.move' | 'pillar.restore')
-  | ('scope.requireUnchanged' | 'repository.applied');
+  | ('scope.requireUnchanged' | 'scope.requireSharedUnchanged' | 'repository.applied');
 /** A proposed rule is staged together with the memberships that it produces. */
 type OfProposal = 'collection.rule';
 

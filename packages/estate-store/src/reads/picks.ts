@@ -2,10 +2,11 @@ import type { PickReads } from '../port-bulk.ts';
 import type { Read } from './records.ts';
 
 /** Reads records by their keys or places, for the store and for its views. */
-export function createPickReads(read: Read): PickReads {
+export function createPickReads(read: Read): Omit<PickReads, 'listCollections'> {
   return {
     pickPillars: (pick) => read((rows) => rows.find('pillars', { where: pick })),
     pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),
     pickInventories: (keys) => read((rows) => rows.getAll('inventories', keys)),
+    pickMinionKeys: (pick) => read((rows) => rows.findMinionKeys(pick)),
   };
 }

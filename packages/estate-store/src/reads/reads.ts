@@ -16,7 +16,7 @@ import { findScopeChange, readScopeHistory, readScopePage } from './scope-histor
 
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
-  PickReads &
+  Omit<PickReads, 'listCollections'> &
   StateReads &
   Pick<
     EstateStore,

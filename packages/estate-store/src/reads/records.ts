@@ -26,7 +26,8 @@ export function createRecordReads(read: Read) {
   const key = (master: string, id: string) => minionCursor({ master, id });
   return {
     getCollection: (id: string) => read((rows) => rows.get('collections', id)),
-    listCollections: () => read((rows) => rows.find('collections')),
+    listChildren: (parentId: readonly string[]) =>
+      read((rows) => rows.find('collections', { where: { parentId } })),
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),

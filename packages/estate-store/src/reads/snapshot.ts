@@ -40,7 +40,7 @@ export async function readSnapshot(
   };
 }
 
-async function readChanged(
+export async function readChanged(
   rows: Rows,
   clock: ReadClock,
   since: Clock | undefined,

@@ -42,6 +42,7 @@ export type Rows = {
   find<T extends Table>(table: T, query?: Query): Await<readonly RowOf[T][]>;
   has(table: Table, where: Where): Await<boolean>;
   hasMinion(ask: MinionAsk): Await<boolean>;
+  findMinionKeys(pick: MinionPick): Await<string[]>;
   /** Stops counting at `max`. */
   count(table: Table, where: Where, max: number): Await<number>;
   /** Inserts or replaces a whole record. */
@@ -88,8 +89,12 @@ export type Rows = {
 
 /**
  * Matches a minion that is a direct member of a collection from each list, and belongs to one of `masters` if given.
+ * The search starts from the last list, so that should be the one with the fewest members.
  */
 export type MinionAsk = { masters?: readonly string[]; inEach: readonly (readonly string[])[] };
+
+/** Selects the direct members of any of `collections`, or else all minions. */
+export type MinionPick = { collections?: readonly string[] | undefined; limit?: number };
 
 export type ScopeAsk = { pids: readonly string[] | undefined; after: string | undefined; limit: number };
 

@@ -10,6 +10,8 @@ export type ChangeKey =
   | `scope:${string}`
   | 'collections'
   | `minion:${string}/${string}`
+  /** A registered minion's inventory. Releases up to 0.4.0 don't record this key. */
+  | `inventory:${string}/${string}`
   | `master:${string}`
   | `task:${string}`;
 

@@ -54,8 +54,8 @@ type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
 export type Touched = {
   /** The pillarenvs whose pillars or schemas change. Task scopes are covered by `tasks` instead. */
   scopes: Iterable<string>;
-  /** All collections. */
-  collections: Both<readonly Collection[]>;
+  /** All collections. If none of them changes, `Fleet.listChildren` can provide the few that matter instead. */
+  collections: Both<readonly Collection[]> | undefined;
   /** The changed minions. `before` or `after` is undefined if the minion does not exist at that point. */
   minions: ReadonlyMap<string, Both<Memberships | undefined>>;
   /** The masters whose allowed environments or serving mode change. */
@@ -71,6 +71,7 @@ export type Fleet = {
   listMasters(): Await<readonly MasterRecord[]>;
   pickMinions(keys: readonly string[]): Await<ReadonlyMap<string, Memberships | undefined>>;
   hasMinion(ask: MinionAsk): Await<boolean>;
+  listChildren(parents: readonly string[]): Await<readonly Collection[]>;
 };
 
 /** `routines` is set if the change reaches the protected minions only through these kinds of routine writes. */
@@ -97,7 +98,11 @@ export async function findHits(
   fleet: Fleet,
 ): Promise<Hit[]> {
   const reaches = await findReaches(touched, fleet);
-  const below = createSubtrees(touched.collections.flat());
+  const tops = [
+    ...protections.flatMap(({ collection }) => collection ?? []),
+    ...Object.values(reaches).flatMap(({ collections }) => [...collections]),
+  ];
+  const below = createSubtrees(touched.collections?.flat() ?? (await readDescendants(fleet, tops)));
   const hits: Hit[] = [];
   for (const protection of protections) {
     if (await covers(protection, reaches.reviewed, below, fleet)) {
@@ -109,6 +114,16 @@ export async function findHits(
     if (routines.length > 0) hits.push({ protection, routines });
   }
   return hits;
+}
+
+async function readDescendants(fleet: Fleet, tops: readonly string[]): Promise<Collection[]> {
+  const found = new Map<string, Collection>();
+  for (let parents = tops; parents.length > 0; ) {
+    const children = (await fleet.listChildren(parents)).filter(({ id }) => !found.has(id));
+    for (const child of children) found.set(child.id, child);
+    parents = children.map(({ id }) => id);
+  }
+  return [...found.values()];
 }
 
 async function covers(
@@ -135,7 +150,7 @@ async function covers(
 async function findReaches(touched: Touched, fleet: Fleet): Promise<Record<'reviewed' | Routine, Reach>> {
   const reviewed = createReach(touched.masters);
   const [tasks, inventories, deletions] = [createReach(), createReach(), createReach()];
-  addCollections(reviewed, touched.collections);
+  if (touched.collections !== undefined) addCollections(reviewed, touched.collections);
   for (const [before, after] of touched.minions.values()) {
     if (before !== undefined && before.collections.join() === after?.collections.join()) continue;
     const isRuled = before && after && namedCollections(before).join() === namedCollections(after).join();
@@ -167,7 +182,7 @@ function createReach(masters: readonly string[] = []): Reach {
   return { isEverybody: false, hasMinion: false, defaultsOf: new Set(), ...sets };
 }
 
-function addCollections(reach: Reach, sides: Touched['collections']): void {
+function addCollections(reach: Reach, sides: Both<readonly Collection[]>): void {
   const [before, after] = sides.map((side) => new Map(side.map((one) => [one.id, one])));
   for (const { id } of sides.flat()) {
     const [was, is] = [before?.get(id), after?.get(id)];

@@ -1,7 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EstateView, ViewRows } from '../port-bulk.ts';
+import type { CollectionCache } from '../reads/collection-cache.ts';
 import { createPickReads } from '../reads/picks.ts';
-import { guard } from './errors.ts';
+import { guard, toStoreError } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
 import { createRows, readPages } from './rows.ts';
 
@@ -14,7 +15,7 @@ const PILLAR_ORDER = ['tgtType', 'tgtId', 'name', 'pillarenv'];
  * Opens a read transaction on its own connection, which sees one snapshot. The WAL grows while it is open, so the
  * caller must dispose of it.
  */
-export function openView(path: string, busyTimeoutMs: number): EstateView {
+export function openView(path: string, busyTimeoutMs: number, cache: CollectionCache): EstateView {
   const db = guard(() => openReadOnly(path, busyTimeoutMs));
   const clock = guard(() => {
     db.exec('BEGIN');
@@ -25,6 +26,10 @@ export function openView(path: string, busyTimeoutMs: number): EstateView {
   return {
     ...createPickReads(async (run) => guard(() => run(rows))),
     clock: { incarnation, tick },
+    listCollections: () =>
+      cache.read(rows, clock).then(cache.keep, (thrown: unknown) => {
+        throw toStoreError(thrown);
+      }),
     async *pages<K extends keyof ViewRows>(table: K) {
       const pages = readPages(db, table, PAGE_ROWS, table === 'pillars' ? PILLAR_ORDER : undefined);
       for (;;) {

@@ -12,7 +12,6 @@ import { noteChange } from '../estate/audit-changes.ts';
 import type { Actor, Change, Content } from '../estate/pipeline-types.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
-import { unchangedScopes } from '../git/apply.ts';
 import type { Events } from '../telemetry.ts';
 import { runDeferred } from './deferred.ts';
 import { describeChanges } from './describe.ts';
@@ -59,21 +58,11 @@ export async function prepareApply(
   const written = nameChanges(await describeChanges(estate.store, outcome?.records ?? []));
   const applied = endProposal({ ...proposal, ...written }, 'applied', by);
   const end = putProposal(applied, { type: 'proposal.applied', by });
-  const required = new Set(
-    content.mutations.flatMap((one) => (one.kind === 'scope.requireUnchanged' ? one.pillarenv : [])),
-  );
-  const shared = unchangedScopes(
-    clock,
-    await estate.store.listMasters(),
-    await estate.store.listCollections(),
-  );
+  const shared = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
   const own = (plan.facts?.unguarded ?? [])
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);
-  const ending = {
-    ...end,
-    mutations: [...end.mutations, ...[...shared, ...own].filter(({ pillarenv }) => !required.has(pillarenv))],
-  };
+  const ending = { ...end, mutations: [...end.mutations, shared, ...own] };
   const passes = needs.map(({ protection }) => passOf(protection));
   const actor = { ...caller.actor, ...change.actor };
   return {

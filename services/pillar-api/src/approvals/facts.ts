@@ -8,11 +8,12 @@ import {
   namedCollections,
   type ProtectionRecord,
 } from '@colonnade/estate-store';
-import { createCollectionTree, ruleHolds } from '@colonnade/merge';
+import { ruleHolds } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { type Both, both, type Outcome as Compared } from '../effects/compare.ts';
 import { identifyRow } from '../effects/coverage.ts';
-import { findWholePillars, type Member, type Watch, type WatchedChange } from '../effects/effects.ts';
+import { findWholePillars, type Watch, type WatchedChange } from '../effects/effects.ts';
+import { findReach, type Member } from '../effects/members.ts';
 import { minionKeyOf, pidOf } from '../effects/mutated.ts';
 import { type EstateChange, readMinions } from '../effects/read-change.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -180,7 +181,7 @@ function pathOf({ path }: Row): string {
 
 /** Returns a function that lists the protections that cover a minion, before and after the change. */
 function createCovering(protections: readonly ProtectionRecord[], { fleets }: EstateChange) {
-  const trees = both(fleets, ({ collections }) => createCollectionTree([...collections.values()]));
+  const trees = both(fleets, ({ tree }) => tree);
   const known = new Map<string, readonly string[]>();
   const coveringOf = (collections: readonly string[], side: 0 | 1) => {
     const key = `${side} ${collections.join()}`;
@@ -202,9 +203,15 @@ function createCovering(protections: readonly ProtectionRecord[], { fleets }: Es
   ];
 }
 
-/** A nameless member of each collection, so that the facts also cover a protected collection that is still empty. */
-function futureMembers({ fleets }: EstateChange): Member[] {
-  return [[], ...[...fleets[1].collections.keys()].map((id) => [id])].map((collections) => {
+/**
+ * A nameless member of each collection that the change can affect, so that the facts also cover a protected collection
+ * that is still empty.
+ */
+function futureMembers(change: EstateChange): Member[] {
+  const [before, after] = both(change.fleets, ({ collections }) => collections);
+  const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
+  const reach = before === after ? findReach(change, scopes) : 'all';
+  return [[], ...Array.from(reach === 'all' ? after.keys() : reach, (id) => [id])].map((collections) => {
     const minion = { master: '', id: '', collections };
     return { minion, stored: minion, collections: [collections, collections] };
   });

@@ -10,11 +10,11 @@ import {
   type ProtectionRecord,
   type TaskRecord,
 } from '@colonnade/estate-store';
-import { createCollectionTree } from '@colonnade/merge';
 import { orderedText, type ValueObject } from '@colonnade/value';
 import { both } from '../effects/compare.ts';
-import { allMinions, type Member, namedMinions, type Watch } from '../effects/effects.ts';
+import type { Watch } from '../effects/effects.ts';
 import { targetsOf } from '../effects/graph.ts';
+import { type Member, reachedMinions } from '../effects/members.ts';
 import { reachesMinions } from '../effects/mutated.ts';
 import { type EstateChange, readChange } from '../effects/read-change.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
@@ -55,8 +55,7 @@ export async function findGains(
   const change = await readChange(view, mutations);
   const watcher = watch(change);
   const members = watcher.supposed.filter(watcher.wants);
-  for await (const page of change.movesScopes ? allMinions(view, change) : namedMinions(view, change, []))
-    members.push(...page.filter(watcher.wants));
+  for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
 
   const tasks = members.length === 0 ? [] : await readLiveTasks(store);
   const finders = protections.map((one) => createFinder(one, change, tasks));
@@ -100,7 +99,7 @@ function createFinder(
   { fleets }: EstateChange,
   tasks: readonly TaskRecord[],
 ): (member: Member) => Source[] {
-  const trees = both(fleets, ({ collections }) => createCollectionTree([...collections.values()]));
+  const trees = both(fleets, ({ tree }) => tree);
   const isGuarded = (id: string) =>
     top === undefined || trees[0].branch(id).includes(top) || trees[0].branch(top).includes(id);
   const unguarded = tasks.filter(({ collections }) => !collections.some(isGuarded));

@@ -202,9 +202,7 @@ test('refuses a proposal that an approver could not review in full', () => {
 });
 
 test('a proposal is applied only if no shared scope has changed since it was planned', async () => {
-  const estate = {
-    store: { listMasters: async () => [{ envs: ['live'] }], listCollections: async () => [{ id: 'web' }] },
-  };
+  const estate = { store: {} };
   const content = { mutations: [], events: [] };
   const plan = { clock: { tick: 7 }, content, change: content, needs: [] } as unknown as Planned;
   const author = oldToken('author');
@@ -212,11 +210,7 @@ test('a proposal is applied only if no shared scope has changed since it was pla
   const { change } = await prepareApply({ estate } as never, proposal, plan, reviewerOf(author) as never);
   assert.deepEqual(
     change.proposal?.ending?.mutations.filter(({ kind }) => kind !== 'proposal.put'),
-    ['base', 'live', 'collection:web'].map((pillarenv) => ({
-      kind: 'scope.requireUnchanged',
-      pillarenv,
-      since: 7,
-    })),
+    [{ kind: 'scope.requireSharedUnchanged', since: 7 }],
   );
 });
 
@@ -239,6 +233,7 @@ test('a protection of all minions holds any change that reaches a minion, and ev
     listMasters: () => [],
     pickMinions: (keys: readonly string[]) => new Map(keys.map((key) => [key, undefined])),
     hasMinion: () => true,
+    listChildren: () => [],
   };
   const hit = async (change: Partial<Parameters<typeof findHits>[1]>) => {
     const protections = [

@@ -19,7 +19,7 @@ export function createOffer(importId: string) {
   let more = 0;
   return {
     addQuiet(some: readonly ImportChange[]): void {
-      mutations.push(...some.filter(({ kind }) => kind !== 'scope.requireUnchanged'));
+      mutations.push(...some.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
     },
     add({ change, event }: Planned, record: RecordChange, audited: Changed, size: number): void {
       bytes += size - LIMITS.importChangeBytes;

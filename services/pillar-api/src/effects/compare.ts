@@ -20,7 +20,7 @@ export type Both<T> = readonly [before: T, after: T];
 
 /**
  * The state that all minions share, either before or after a change. `scopes` contains only the names that the
- * comparison needs.
+ * comparison needs, and a scope may be added to it until the first minion with that scope is compared.
  */
 export type Side = {
   tree: CollectionTree;
@@ -75,6 +75,8 @@ type Group = {
   schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   outcomes?: ByName;
+  /** The names in its scopes that depend on grains. */
+  ofGrains?: readonly string[];
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
 export type Groups = readonly Group[];
@@ -91,7 +93,12 @@ export function createComparer({
   const merge = createMerger(convert);
   const byMemberships = new Map<string, Groups>();
   const byScopes = new Map<string, Group>();
-  const ofGrains = follow(graphs, 'referrers', [GRAINS]).intersection(names);
+  const byGrains = new Map<string, boolean>();
+  const usesGrains = (name: string) => {
+    if (!byGrains.has(name))
+      byGrains.set(name, names.has(name) && follow(graphs, 'targets', [name]).has(GRAINS));
+    return byGrains.get(name);
+  };
   const hasLayers = (scope: string) =>
     sides.some(({ scopes, schemas }) => scopes.has(scope) || schemas.has(scope));
 
@@ -170,7 +177,9 @@ export function createComparer({
     if (own === undefined && grains === undefined) return [...group.outcomes.values()];
     const ownNames = namesOf(own?.flatMap((side) => [...side.values()]) ?? []);
     if (ownNames.includes(EVERY_NAME)) for (const name of namesIn(group)) ownNames.push(name);
-    const again = follow(graphs, 'referrers', grains === undefined ? ownNames : [...ownNames, ...ofGrains]);
+    const again = follow(graphs, 'referrers', ownNames);
+    group.ofGrains ??= [...namesIn(group)].filter(usesGrains);
+    for (const name of grains === undefined ? [] : group.ofGrains) again.add(name);
     const alone = {
       ...group,
       scopes: both(group.scopes, (shared, i) => (own ? [...shared, own[i]] : shared)),
@@ -182,7 +191,7 @@ export function createComparer({
   return {
     groupsOf,
     /** Whether `compare` needs the grains of each minion. */
-    needsGrains: ofGrains.size > 0,
+    needsGrains: follow(graphs, 'targets', names).has(GRAINS),
     /**
      * Returns the changes for one minion. For other environments, it lists only the changes that `auto` doesn't have.
      */

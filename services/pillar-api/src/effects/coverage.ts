@@ -1,7 +1,12 @@
 // Describes the minions of an effect by the collections that they cover completely, as in "all 80 of prod-shop".
 import type { Coverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
+import type { PickReads } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 import { orderedText } from '@colonnade/value';
+import { keyOf } from '../minions/reach.ts';
+import type { Reach } from './members.ts';
+import type { Minion } from './mutated.ts';
+import type { EstateChange } from './read-change.ts';
 import { countOmittedNames } from './tally.ts';
 
 type Row = Effects['changes'][number];
@@ -13,8 +18,11 @@ type Counts = ReadonlyMap<Group, number>;
 
 const COLLECTIONS_NAMED = 3;
 
-/** Counts minions by their memberships after a change. It must see every minion of the estate. */
-export function createCoverage(tree: CollectionTree) {
+/** Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes. */
+export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: EstateChange, reach: Reach) {
+  const { tree, withAllBelow } = change.fleets[1];
+  const written = change.minions[1];
+  const seen = new Set<string>();
   const groups = new Map<string, Group>();
   const rows = new Map<Row, Map<Group, number>>();
 
@@ -25,9 +33,18 @@ export function createCoverage(tree: CollectionTree) {
     return group;
   }
 
+  /** Whether a collection, or else the estate, has no minions besides the `count` that were seen. */
+  async function isAllSeen(id: string | undefined, count: number): Promise<boolean> {
+    if (reach === 'all' || (id !== undefined && reach.has(id))) return true;
+    const collections = id === undefined ? undefined : [...withAllBelow([id])];
+    const keys = await view.pickMinionKeys({ collections, limit: count + written.size + 1 });
+    return keys.every((key) => seen.has(key) || written.has(key));
+  }
+
   return {
-    addMinion(memberships: readonly string[]): void {
-      groupOf(memberships).size += 1;
+    addMinion(minion: Minion): void {
+      if (reach !== 'all') seen.add(keyOf(minion));
+      groupOf(minion.collections).size += 1;
     },
     /** Returns a function that counts one minion with these memberships toward a row. */
     counterFor(memberships: readonly string[]): (row: Row) => void {
@@ -37,14 +54,17 @@ export function createCoverage(tree: CollectionTree) {
         rows.set(row, counts.set(group, (counts.get(group) ?? 0) + 1));
       };
     },
-    result(): CoverageOf {
+    async result(): Promise<CoverageOf> {
       const everyone = new Map([...groups.values()].map((group) => [group, group.size]));
       const [total, sizes] = [sumOf(everyone), countByCollection(everyone)];
+      const isEstate = await isAllSeen(undefined, total);
+      for (const [id, size] of sizes)
+        if (!isEstate && size > 1 && !(await isAllSeen(id, size))) sizes.delete(id);
       const byId = new Map([...rows].map(([row, counts]) => [identifyRow(row), counts]));
       return (row) => {
         const counts = byId.get(identifyRow(row));
         if (counts === undefined) return {};
-        return sumOf(counts) === total ? { all: true } : chooseCollections(counts, sizes, tree);
+        return isEstate && sumOf(counts) === total ? { all: true } : chooseCollections(counts, sizes, tree);
       };
     },
   };

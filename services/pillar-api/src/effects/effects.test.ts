@@ -35,7 +35,8 @@ import { verdictsOf } from '../pipeline/doors.ts';
 import { compareRecords } from '../pipeline/records.ts';
 import { createSchemas } from '../schemas/schemas.ts';
 import { type CoverageOf, viewOutcome } from './coverage.ts';
-import { findAllBroken, findAllMisfits, findEffects } from './effects.ts';
+import { findAllMisfits, findBroken, findEffects } from './effects.ts';
+import { readChange } from './read-change.ts';
 import { createReferenceCache } from './reference-cache.ts';
 import { diffName } from './rows.ts';
 
@@ -304,7 +305,8 @@ test('rejects a change that breaks the pillar of an existing or new minion', asy
   await estate.write(create('eu', 'zone', 1), create('web', 'site', [ref('zone'), ref('gone')]));
   await assert.rejects(estate.check(remove('eu/zone')), /references: site:0 for m\/a, m\/b: [^;]*$/u);
   await estate.check(update('eu', 'zone', 2));
-  const { affected, broken } = await findAllBroken(estate.store, estate.references);
+  await using view = await estate.store.openView();
+  const { affected, broken } = await findBroken(view, await readChange(view, []), await estate.references());
   assert.deepEqual([affected, broken.map((one) => one.path)], [2, ['site:1']]);
 });
 

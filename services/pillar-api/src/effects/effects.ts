@@ -8,7 +8,7 @@ import {
   parseEnv,
 } from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, PillarRecord, SchemaDraft } from '@colonnade/estate-store';
-import { AUTO_ENV, BASE_ENV, createCollectionTree, resolveScopes } from '@colonnade/merge';
+import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { FEW_MINIONS } from '@colonnade/value/changes';
 import type { Change } from '../estate/pipeline-types.ts';
@@ -17,17 +17,19 @@ import { type Both, both, createComparer, type Outcome } from './compare.ts';
 import { type CoverageOf, createCoverage } from './coverage.ts';
 import { type Dependencies, findDependencies } from './dependencies.ts';
 import { addPillar, createGraph, follow, GRAINS, type Graph } from './graph.ts';
+import { findReach, type Member, namedMinions, reachedMinions } from './members.ts';
 import { createMembershipComparer } from './memberships.ts';
 import type { Convert, Scope } from './merging.ts';
 import { createJudge, type SchemaRunner } from './misfits.ts';
-import { type Minion, namesOf, reachesMinions } from './mutated.ts';
-import { inPieces, KEYS_AT_ONCE } from './pieces.ts';
+import { namesOf, reachesMinions } from './mutated.ts';
+import { inPieces } from './pieces.ts';
 import {
+  collectionsIn,
   createScopeReader,
   type EstateChange,
+  keepShared,
   readChange,
   readGrains,
-  readMinions,
   sharedScopesOf,
 } from './read-change.ts';
 import {
@@ -78,6 +80,15 @@ type Options = {
   signal?: AbortSignal | undefined;
 };
 
+/** The options of a search for the problems that the estate already has. */
+type Search = {
+  /** Compares against an estate without pillars, so that every problem counts as new. */
+  fromNothing?: boolean;
+  within?: readonly string[] | undefined;
+  /** Called with the scope of each minion that has a broken reference. */
+  onBroken?(scope: string): void;
+};
+
 /** MongoDB keeps a view's snapshot for one minute. */
 const LONGEST_MS = 60_000;
 /** The comparison yields to other requests after this many milliseconds. */
@@ -120,12 +131,10 @@ export async function findWholePillars(
   const change = await readChange(view, mutations);
   const watcher = watch(change);
   const members = watcher.supposed.filter(watcher.wants);
-  for await (const page of change.movesScopes ? allMinions(view, change) : namedMinions(view, change, []))
-    members.push(...page.filter(watcher.wants));
+  for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
   if (members.length === 0) return members;
 
-  const { collections, envs } = change.fleets[1];
-  const tree = createCollectionTree([...collections.values()]);
+  const { tree, envs } = change.fleets[1];
   const scopes = new Set<string>();
   for (const { minion, collections: sides } of members) {
     const listed = envs.get(minion.master) ?? [];
@@ -154,19 +163,19 @@ function graphOf({ pillars }: EstateChange): Graph {
 }
 
 /**
- * Finds all references that are currently broken.
- * @param among limits the search to the minions with these scopes
+ * Finds the references that are currently broken.
+ * @param estate the result of `readChange` for no mutations
+ * @param options `within` limits the search to the minions that have one of these scopes
  * @throws ColonnadeError as for `findEffects`
  */
-export async function findAllBroken(
-  store: Store,
-  references: ReferenceCache,
-  among?: readonly string[],
+export async function findBroken(
+  view: EstateView,
+  estate: EstateChange,
+  graph: Graph,
+  options: Pick<Search, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
-  await using view = await store.openView();
-  const graph = await references();
-  const change = { ...(await readChange(view, [])), names: [...graph.targets.keys()] };
-  return await compareAll(view, change, [graph], { fromNothing: true, among });
+  const change = { ...estate, names: [...graph.targets.keys()] };
+  return await compareAll(view, change, [graph], { ...options, fromNothing: true });
 }
 
 /**
@@ -186,12 +195,11 @@ export async function findAllMisfits(
   return (await compareAll(view, change, [await references()], all, held)).misfits ?? [];
 }
 
-/** @param options `fromNothing` compares against an estate without pillars, so that every problem counts as new */
 async function compareAll(
   view: EstateView,
   change: EstateChange,
   graphs: readonly Graph[],
-  options: Options & { fromNothing?: boolean },
+  options: Options & Search,
   held: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
   const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
@@ -213,17 +221,28 @@ async function compareAll(
     await watcher?.prepare([...before.values(), ...after.values()].flatMap((scope) => [...scope.values()]));
     return [fromNothing ? new Map() : before, after];
   };
-  const shared = sharedScopesOf(change.fleets);
-  const scopes = await read([...shared]);
   const { removed, added } = change.pillars;
   const changed = new Set([...removed, ...added].map(({ pillarenv }) => pillarenv).concat(held.changed));
-  const sides = both(change.fleets, ({ collections, envs }, i) => ({
-    tree: createCollectionTree([...collections.values()]),
+  const sides = both(change.fleets, ({ tree, envs }, i) => ({
+    tree,
     envs,
-    scopes: scopes[i],
+    scopes: new Map<string, Scope>(),
     schemas: held.sides[i],
   }));
-  const question = { sides, names, graphs, changed: fromNothing ? shared : changed, onlyBroken };
+  const loaded = new Set<string>();
+  /** Reads the shared scopes of the members of these collections, unless they have been read. */
+  const load = async (collections: readonly string[]) => {
+    const unread = [...sharedScopesOf(change.fleets, collections).difference(loaded)];
+    for (const scope of unread) loaded.add(scope);
+    for (const [i, found] of (await read(unread)).entries())
+      for (const [scope, pillars] of found) sides[i]?.scopes.set(scope, pillars);
+  };
+  const collectionsOf = (members: readonly Member[]) =>
+    members.flatMap(({ collections }) => collections.flat());
+  const changedShared = keepShared(change.fleets, changed);
+  const supposed = watcher?.supposed.filter(watcher.wants) ?? [];
+  await load([...collectionsIn(changedShared), ...collectionsOf(supposed)]);
+  const question = { sides, names, graphs, changed: fromNothing ? loaded : changed, onlyBroken };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
   const asShown = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
   const comparer = createComparer({
@@ -236,13 +255,13 @@ async function compareAll(
     const groups = exact.groupsOf(member.collections, member.minion.master);
     watcher.add(member, shown, exact.compare(groups, own, grains));
   };
-  for (const member of watcher?.supposed ?? []) {
+  for (const member of supposed) {
     watch(member, []);
     await pause();
   }
 
   const runaways: Outcome[] = [];
-  for (const scope of changed.intersection(shared)) {
+  for (const scope of changedShared) {
     const env = parseEnv(scope);
     if (env.kind === 'collection') runaways.push(...comparer.findRunaways([env.collectionId]));
     else runaways.push(...comparer.findRunaways([], scope === BASE_ENV ? undefined : scope));
@@ -256,14 +275,16 @@ async function compareAll(
 
   const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
   const surprises = options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
-  const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
-  const coverage = !among && options.onCoverage ? createCoverage(sides[1].tree) : undefined;
-  const pages = isWide && !among ? allMinions(view, change) : namedMinions(view, change, among ?? changed);
+  const searched = options.within ?? (fromNothing ? [BASE_ENV] : changed);
+  const reach = findReach(change, searched);
+  const coverage = !among && options.onCoverage ? createCoverage(view, change, reach) : undefined;
+  const pages = among ? namedMinions(view, change, among) : reachedMinions(view, change, searched, reach);
   for await (const page of pages) {
+    await load(collectionsOf(page));
     const reached = page.flatMap((member) => {
       const { minion, collections } = member;
       const scope = minionEnv(minion.id, minion.master);
-      if (isWide) coverage?.addMinion(minion.collections);
+      coverage?.addMinion(minion);
       const groups = comparer.groupsOf(collections, minion.master);
       const joined = showsMemberships ? compareMemberships(collections) : [];
       const isReached =
@@ -290,6 +311,7 @@ async function compareAll(
         [...outcomes, ...joined],
         coverage?.counterFor(minion.collections),
       );
+      if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
       judge.add(minion, outcomes);
       surprises?.add(groups[0]?.scopes[1] ?? [], layers?.[1]);
       watch(member, outcomes, layers, grains.get(keyOf(minion)));
@@ -301,55 +323,10 @@ async function compareAll(
     await pause();
   }
   // A change to a few minions is described by their names, so it doesn't need the size of each collection.
-  if (coverage !== undefined && (isWide || tally.affected() > FEW_MINIONS)) {
-    for await (const page of isWide ? [] : allMinions(view, change)) {
-      for (const { minion } of page) coverage.addMinion(minion.collections);
-      await pause();
-    }
-    options.onCoverage?.(coverage.result());
-  }
+  const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= FEW_MINIONS;
+  if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
   options.onWarnings?.(surprises?.result() ?? []);
   return tally.result();
-}
-
-/** A minion after the change. `stored` is undefined if the change creates it. */
-export type Member = { minion: Minion; stored: Minion | undefined; collections: Both<readonly string[]> };
-
-/** Every minion that exists after the change, in pages. */
-export async function* allMinions(view: EstateView, change: EstateChange): AsyncGenerator<Member[]> {
-  let held: Member[] = [];
-  for await (const page of view.pages('minions')) {
-    held.push(...page.flatMap((minion) => memberOf(keyOf(minion), minion, change)));
-    if (held.length < KEYS_AT_ONCE) continue;
-    yield held;
-    held = [];
-  }
-  yield held;
-  const [stored, changed] = change.minions;
-  for await (const keys of inPieces([...changed.keys()].filter((key) => stored.get(key) === undefined)))
-    yield keys.flatMap((key) => memberOf(key, undefined, change));
-}
-
-/** The minions whose memberships, grains or own pillars change, in pages. */
-export async function* namedMinions(
-  view: EstateView,
-  change: EstateChange,
-  scopes: Iterable<string>,
-): AsyncGenerator<Member[]> {
-  const owners = [...scopes]
-    .map(parseEnv)
-    .flatMap((env) => (env.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : []));
-  for await (const keys of inPieces(
-    new Set([...change.minions[1].keys(), ...change.grains.keys(), ...owners]),
-  ))
-    yield [...(await readMinions(view, keys))].flatMap(([key, stored]) => memberOf(key, stored, change));
-}
-
-function memberOf(key: string, stored: Minion | undefined, { minions: [, changed] }: EstateChange): Member[] {
-  const minion = changed.has(key) ? changed.get(key) : stored;
-  return minion === undefined
-    ? []
-    : [{ minion, stored, collections: [stored?.collections ?? [], minion.collections] }];
 }
 
 /** Returns a function that periodically yields to other requests, and throws once the time limit is reached. */

@@ -9,17 +9,15 @@ import {
   type PillarRecord,
 } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
+import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
 import { keyOf } from '../minions/reach.ts';
 
 // Computes what the store would contain after a set of mutations. Only the store decides whether they are allowed.
 
 export type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections' | 'byRule'> & { tick?: number };
 
-/** The collections by id, and the environments of each master. */
-export type Fleet = {
-  collections: ReadonlyMap<string, CollectionRecord>;
-  envs: ReadonlyMap<string, readonly string[]>;
-};
+/** The collections, and the environments of each master. */
+export type Fleet = CollectionIndex & { envs: ReadonlyMap<string, readonly string[]> };
 
 /** An updated pillar appears in both lists. */
 export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
@@ -117,17 +115,26 @@ export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>)
 }
 
 export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Fleet {
-  const collections = new Map(before.collections);
   const envs = new Map(before.envs);
-  for (const mutation of mutations) {
+  for (const mutation of mutations)
     if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
-    if (!isOfCollection(mutation)) continue;
+  const changed = mutateCollections(mutations, before.collections);
+  if (changed.size === 0) return { ...before, envs };
+  const all = [...new Map([...before.collections, ...changed]).values()];
+  return { ...indexCollections(all.filter((one) => one !== undefined)), envs };
+}
+
+/** Returns the changed collections by ID. Deleted collections map to undefined. */
+export function mutateCollections(
+  mutations: readonly Mutation[],
+  stored: Fleet['collections'],
+): Map<string, CollectionRecord | undefined> {
+  const changed = new Map<string, CollectionRecord | undefined>();
+  for (const mutation of mutations.filter(isOfCollection)) {
     const { id } = mutation.kind === 'collection.put' ? mutation.record : mutation;
-    const after = collectionAfter(mutation, collections.get(id));
-    if (after === undefined) collections.delete(id);
-    else collections.set(id, after);
+    changed.set(id, collectionAfter(mutation, (changed.has(id) ? changed : stored).get(id)));
   }
-  return { collections, envs };
+  return changed;
 }
 
 type OfCollection = Extract<Mutation, { kind: `collection.${string}` }>;

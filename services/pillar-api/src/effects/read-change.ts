@@ -1,7 +1,8 @@
-import { collectionEnv, isWholeSecret, MERGE_OPTIONS } from '@colonnade/contracts';
+import { collectionEnv, isWholeSecret, MERGE_OPTIONS, parseEnv } from '@colonnade/contracts';
 import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
-import { BASE_ENV, createCollectionTree, grainsOf } from '@colonnade/merge';
+import { BASE_ENV, grainsOf } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
+import { indexCollections } from '../estate/collection-index.ts';
 import { keyOf } from '../minions/reach.ts';
 import type { Both } from './compare.ts';
 import { GRAINS } from './graph.ts';
@@ -11,6 +12,7 @@ import {
   type Fleet,
   type Minion,
   minionKeyOf,
+  mutateCollections,
   mutateFleet,
   mutateMinions,
   mutatePillars,
@@ -57,10 +59,9 @@ export async function readStored(
 
 export async function readChange(view: EstateView, mutations: readonly Mutation[]): Promise<EstateChange> {
   const pillars = mutatePillars(mutations, await readStored(view, mutations));
-  const collections = (await Array.fromAsync(view.pages('collections'))).flat();
   const masters = (await Array.fromAsync(view.pages('masters'))).flat();
   const fleet = {
-    collections: new Map(collections.map((one) => [one.id, one])),
+    ...indexCollections(await view.listCollections()),
     envs: new Map(masters.map(({ id, envs }) => [id, envs])),
   };
   const fleets = [fleet, mutateFleet(mutations, fleet)] as const;
@@ -70,9 +71,10 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
   );
   const minions = [stored, mutateMinions(mutations, stored)] as const;
 
-  const moved = [...fleet.collections.values()].filter(
-    ({ id, parentId }) => fleets[1].collections.get(id)?.parentId !== parentId,
-  );
+  const moved = [...mutateCollections(mutations, fleet.collections)].flatMap(([id, after]) => {
+    const before = fleet.collections.get(id);
+    return before === undefined || before.parentId === after?.parentId ? [] : id;
+  });
   const envs = [...fleet.envs].flatMap(([id, listed]) => [
     ...new Set(listed).symmetricDifference(new Set(fleets[1].envs.get(id))),
   ]);
@@ -80,11 +82,7 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
     const lists = [stored.get(key)?.collections ?? [], after?.collections ?? []];
     return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
   });
-  const ids = new Set([...moved.map(({ id }) => id), ...joined]);
-  const branches = fleets.flatMap((one) => {
-    const tree = createCollectionTree([...one.collections.values()]);
-    return [...ids].flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner));
-  });
+  const branches = branchScopesOf(fleets, [...moved, ...joined]);
   const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
   const addNamesIn = async (scopes: ReadonlySet<string>) => {
     for await (const pillarenv of inPieces(scopes))
@@ -142,13 +140,35 @@ export async function readGrains(
   return found;
 }
 
-/** Returns `base`, the environments and the collections, from both before and after the change. */
-export function sharedScopesOf(fleets: Both<Fleet>): Set<string> {
-  const others = fleets.flatMap(({ collections, envs }) => [
-    ...[...envs.values()].flat(),
-    ...[...collections.values()].map(({ id, owner }) => collectionEnv(id, owner)),
-  ]);
-  return new Set([BASE_ENV, ...others]);
+/**
+ * Returns `base`, the environments, and the branches of these collections, from both before and after the change.
+ * @param ids all collections by default
+ */
+export function sharedScopesOf(fleets: Both<Fleet>, ids?: Iterable<string>): Set<string> {
+  const envs = fleets.flatMap((fleet) => [...fleet.envs.values()].flat());
+  const branches = branchScopesOf(
+    fleets,
+    ids ?? fleets.flatMap(({ collections }) => [...collections.keys()]),
+  );
+  return new Set([BASE_ENV, ...envs, ...branches]);
+}
+
+/** Returns those of the scopes that are `base`, an environment or a collection, before or after the change. */
+export function keepShared(fleets: Both<Fleet>, scopes: Iterable<string>): string[] {
+  const all = [...new Set(scopes)];
+  const shared = sharedScopesOf(fleets, collectionsIn(all));
+  return all.filter((scope) => shared.has(scope));
+}
+
+export function collectionsIn(scopes: readonly string[]): string[] {
+  return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
+}
+
+function branchScopesOf(fleets: Both<Fleet>, ids: Iterable<string>): string[] {
+  const distinct = [...new Set(ids)];
+  return fleets.flatMap(({ tree }) =>
+    distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),
+  );
 }
 
 /**

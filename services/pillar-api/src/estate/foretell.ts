@@ -6,7 +6,7 @@ import { actorNamed, type Change, type Outcome } from './pipeline-types.ts';
 const LONGEST_MS = 2000;
 const UNFINISHED = 'the checks did not finish, so saving this may still be refused';
 
-type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches'>;
+type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'>;
 
 /**
  * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. It ignores

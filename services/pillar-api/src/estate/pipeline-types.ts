@@ -15,6 +15,7 @@ import type {
   AnswerDraft,
   Basis,
   Clearance,
+  Clock,
   CollectionRecord,
   Deferred,
   InventoryRecord,
@@ -89,8 +90,10 @@ export type Change = Write & {
   proposal?: { passes?: readonly Pass[]; ending?: Write } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
-  /** Makes a preview test the rules against every minion, even if none of them changes, and predict what holds it. */
+  /** Makes a preview test the written rules against every minion, even if none changes, and predict what holds it. */
   showsMatches?: boolean;
+  /** Makes a preview without faults warn of the surprises for the minions with these scopes, instead of for all. */
+  warnsAmong?: readonly string[] | undefined;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
   onRecords?(outcome: Outcome): void;
   /** The change's outcome, if the entry point has just previewed it. */
@@ -171,8 +174,12 @@ export type Outcome = Required<Write> & {
   pillars: readonly PillarChange[];
   /** The resulting rule-based memberships of minions that the change does not write directly. */
   ruled: Required<Write> & { records: readonly RecordChange[] };
-  changesRules: boolean;
-  /** For `showsMatches`: each minion, the collections whose rule matches it, and those that it would be in by rule. */
+  /** Set if a rule changes: the store's clock before the minions were matched against it. */
+  matchedAt?: Clock | undefined;
+  /**
+   * For `showsMatches`: each minion that matches a written rule or is a member by it, the collections whose rule matches
+   * it, and those that it would be in by rule.
+   */
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */

@@ -1,13 +1,7 @@
 import { ColonnadeError, LIMITS, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import {
-  AUTO_ENV,
-  createCollectionTree,
-  layeredKeys,
-  mergeScopes,
-  neededKeys,
-  resolveScopes,
-} from '@colonnade/merge';
+import { AUTO_ENV, layeredKeys, mergeScopes, neededKeys, resolveScopes } from '@colonnade/merge';
+import { indexCollections } from '../estate/collection-index.ts';
 import { everyRow } from '../estate/estate.ts';
 import { pickSnapshot } from '../estate/read-snapshot.ts';
 import type { MinionKey } from '../minions/reach.ts';
@@ -78,7 +72,7 @@ export async function readOwnPillars(
  * for the minion is neither generated nor renewed. Shared scopes are read only once.
  */
 async function openFinder(store: Store) {
-  const tree = createCollectionTree(await store.listCollections());
+  const { tree } = indexCollections(await store.listCollections());
   const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
   const scopes = new Map<string, ReturnType<typeof scopeOf>>();
   const viewsOf = (minion: MinionRecord) => {

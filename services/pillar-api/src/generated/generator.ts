@@ -67,7 +67,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     // A new reference, a deleted override or a moved collection can make a recipe apply to more minions.
     const mayUncover = outline
       ? !outline.generated
-      : /^(?:pillar\.delete|collection\.|master\.)/u.test(mutation.kind);
+      : /^(?:pillar\.delete|collection\.(?!rule)|master\.)/u.test(mutation.kind);
     if (mayUncover && last?.hasRecipes) askAt(0);
   };
 

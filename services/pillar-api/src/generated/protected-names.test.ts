@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { joinOutline, minionTarget } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
+import { indexCollections } from '../estate/collection-index.ts';
 import { findTakenNames } from './protected-names.ts';
 import { certificatesIn } from './slots.ts';
 
@@ -21,7 +22,7 @@ async function isTaken(reserved: string, asked: string): Promise<boolean> {
   } as unknown as Parameters<typeof findTakenNames>[0];
   const fleet = {
     protections: [{ id: 'prod', collection: 'prod', createdTick: 1 } as ProtectionRecord],
-    collections: [{ id: 'prod', name: 'prod', owner: 'ann' } as CollectionRecord],
+    collections: indexCollections([{ id: 'prod', name: 'prod', owner: 'ann' } as CollectionRecord]),
   };
   const [source = assert.fail('no recipe')] = certificatesIn(certificateOf('lab', [asked]));
   const minion = { master: 'm', id: 'lab', collections: [] };

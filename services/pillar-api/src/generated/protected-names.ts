@@ -1,16 +1,11 @@
 // Stops other minions from getting a protected minion's certificate names, which would let them impersonate it.
 import { isIPv6, SocketAddress } from 'node:net';
 import { ColonnadeError, collectionEnv, minionEnv, minionTarget, parseEnv } from '@colonnade/contracts';
-import {
-  type CollectionRecord,
-  createSubtrees,
-  type EstateStore,
-  type MinionRecord,
-  type ProtectionRecord,
-} from '@colonnade/estate-store';
-import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
+import { type EstateStore, type MinionRecord, type ProtectionRecord } from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
 import { ValueError } from '@colonnade/value';
 import { parseText } from '@colonnade/value/outline';
+import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
 import { everyRow } from '../estate/estate.ts';
 import { keyOf } from '../minions/reach.ts';
 import { recipeAt } from '../secrets/outlines/made.ts';
@@ -28,7 +23,7 @@ export type Claim = { minion: Minion; source: Source };
 /** The parts of the estate that decide who has which name. `changed` replaces stored minions, by `master/id`. */
 type Fleet = {
   protections: readonly ProtectionRecord[];
-  collections: readonly CollectionRecord[];
+  collections: CollectionIndex;
   changed?: ReadonlyMap<string, Minion | undefined>;
 };
 
@@ -41,7 +36,7 @@ export async function findTakenNames<C extends Claim>(
   fleet: Fleet,
   claims: readonly C[],
 ): Promise<Map<C, ColonnadeError>> {
-  const below = createSubtrees(fleet.collections);
+  const below = fleet.collections.withAllBelow;
   const covers = fleet.protections
     .toSorted((a, b) => a.createdTick - b.createdTick)
     .map(({ id, collection }) => ({ id, ids: collection === undefined ? undefined : below([collection]) }));
@@ -77,7 +72,7 @@ export async function refuseTakenNames(
   }
   const taken = await findTakenNames(
     store,
-    { protections, collections: await store.listCollections() },
+    { protections, collections: indexCollections(await store.listCollections()) },
     claims,
   );
   return new Map([...taken].map(([{ slot }, error]) => [slot, error]));
@@ -87,14 +82,13 @@ export async function refuseTakenNames(
  * Returns a function that lists the names that identify a minion: those derived from its ID, and those in its own
  * pillars. A fixed name in a shared scope, such as `localhost`, does not belong to any one minion.
  */
-async function readOwnNames(store: Store, collections: readonly CollectionRecord[]) {
+async function readOwnNames(store: Store, { tree }: CollectionIndex) {
   const pillars = await Array.fromAsync(
     everyRow((page) => store.listOutlines(page)),
     certificatesIn,
   );
   const byScope = Map.groupBy(pillars.flat(), ({ pillar }) => pillar.pillarenv);
   const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
-  const tree = createCollectionTree(collections);
   return (minion: Minion): string[] => {
     const branches = minion.collections
       .flatMap(tree.branch)

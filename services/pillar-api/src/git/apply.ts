@@ -2,18 +2,11 @@ import {
   AUDIT_DIGEST,
   AUDIT_REASON,
   ColonnadeError,
-  collectionEnv,
   type ErrorCode,
   type ErrorOptions,
   type Plan,
 } from '@colonnade/contracts';
-import type {
-  Clock,
-  CollectionRecord,
-  ImportChange,
-  MasterRecord,
-  RepositoryRecord,
-} from '@colonnade/estate-store';
+import type { RepositoryRecord } from '@colonnade/estate-store';
 import { sealPlanned } from '../bulk/seal-batch.ts';
 import { createStaging, forEachBatch } from '../bulk/staging.ts';
 import { newValueOf, withFinalValue } from '../effects/mutated.ts';
@@ -130,12 +123,9 @@ async function write(
       commit,
       comparedTick,
     } as const;
-    await staging.addQuiet([
-      applied,
-      ...(steps.length === 0
-        ? []
-        : unchangedScopes(estate.clock, estate.masters.values(), estate.collections.values())),
-    ]);
+    // A plan's effects depend on the scopes that minions share.
+    const unchanged = { kind: 'scope.requireSharedUnchanged', since: estate.clock.tick } as const;
+    await staging.addQuiet(steps.length === 0 ? [applied] : [applied, unchanged]);
     await forEachBatch(steps, parts.maxMib, async (some) => {
       for (const step of some as FileStep[]) await assemble(parts, ask, step, waits);
       await staging.add(some);
@@ -174,18 +164,4 @@ async function assemble(
   const caller = { principal: actor.request?.principal ?? principal, call: newCall() };
   const value = await moveSecrets({ store, kms }, caller, move, newValueOf(change));
   Object.assign(change, withFinalValue(change, value));
-}
-
-/** Requires the scopes that minions share to be unchanged at commit time, because a plan's effects depend on them. */
-export function unchangedScopes(
-  clock: Clock,
-  masters: Iterable<MasterRecord>,
-  collections: Iterable<CollectionRecord>,
-): Extract<ImportChange, { kind: 'scope.requireUnchanged' }>[] {
-  const scopes = new Set([
-    'base',
-    ...[...masters].flatMap(({ envs }) => envs),
-    ...[...collections].map(({ id, owner }) => collectionEnv(id, owner)),
-  ]);
-  return [...scopes].map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }));
 }

@@ -1,14 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { DEFAULT_MERGE_KEY, LIMITS, MERGE_OPTIONS, minionEnv, readMergeOptions } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import {
-  AUTO_ENV,
-  type CollectionTree,
-  createCollectionTree,
-  resolveScopes,
-  strategyOf,
-} from '@colonnade/merge';
+import { AUTO_ENV, type CollectionTree, resolveScopes, strategyOf } from '@colonnade/merge';
 import { entriesOf, isMapping, objectOf } from '@colonnade/value';
+import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import type { Filled } from '../http/pages.ts';
@@ -22,7 +17,7 @@ export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promis
   return async () => {
     const known = last;
     const { clock, changed } = await readChanges(estate.store, known?.clock);
-    const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task):/u.test(key));
+    const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task|inventory):/u.test(key));
     const counts = isSame && known !== undefined ? known.counts : await countMinions(estate.store);
     last = { clock, counts };
     return counts;
@@ -32,7 +27,7 @@ export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promis
 /** Counts minions in total, per master, and per collection including its descendants. Reads each minion once. */
 async function countMinions(store: Estate['store']) {
   const all = await store.listCollections();
-  const tree = createCollectionTree(all);
+  const { tree } = indexCollections(all);
   const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));
   const collections = new Map(all.map(({ id }) => [id, 0]));
   let minions = 0;
@@ -52,7 +47,7 @@ async function countMinions(store: Estate['store']) {
 /** Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely. */
 export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
   const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
-  const scopesOf = createScopeFinder(asked, createCollectionTree(await store.listCollections()));
+  const scopesOf = createScopeFinder(asked, indexCollections(await store.listCollections()).tree);
   const rivals = await readByScope(store, pillar.name, () => true);
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS, ({ value }) =>

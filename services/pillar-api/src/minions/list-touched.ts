@@ -29,10 +29,9 @@ async function pageOf(
     const minion = await store.getMinion(touched.master, touched.id);
     return { rows: minion === undefined ? [] : [minion], next: undefined };
   }
-  const { rows, next } = await store.listMinions({}, page);
-  if (touched.kind === 'all') return { rows, next };
-  const ids = await withAllBelow(store, [touched.id]);
-  return { rows: rows.filter(({ collections }) => collections.some((id) => ids.has(id))), next };
+  const filter =
+    touched.kind === 'all' ? {} : { collections: [...(await withAllBelow(store, [touched.id]))] };
+  return await store.listMinions(filter, page);
 }
 
 async function describe(store: Store, { master, id }: MinionRecord): Promise<TouchedMinion> {

@@ -9,6 +9,8 @@ import {
   type TaskTargets,
 } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
+import { compareCodePoints } from '@colonnade/value';
+import { indexCollections } from '../estate/collection-index.ts';
 import { pickSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
@@ -83,12 +85,7 @@ export async function withAllBelow(
   store: Pick<Store, 'listCollections'>,
   ids: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const found = new Set(ids);
-  if (found.size === 0) return found;
-  const children = Map.groupBy(await store.listCollections(), ({ parentId }) => parentId);
-  // A loop over a set also visits the items that it adds.
-  for (const id of found) for (const child of children.get(id) ?? []) found.add(child.id);
-  return found;
+  return ids.length === 0 ? new Set() : indexCollections(await store.listCollections()).withAllBelow(ids);
 }
 
 /** Returns the collection through which a minion gets the pillar. If there are several, the one applied last wins. */
@@ -109,11 +106,7 @@ function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   return (minion) => byStoreOrder(minion, at) > 0;
 }
 
-/** Compares by UTF-8 bytes, as both stores do. JavaScript's string order is different. */
-function byStoreOrder(a: MinionKey, b: MinionKey): number {
-  return compareBytes(a.master, b.master) || compareBytes(a.id, b.id);
-}
-
-function compareBytes(a: string, b: string): number {
-  return Buffer.compare(Buffer.from(a), Buffer.from(b));
+/** Both stores compare UTF-8 bytes, which is the order of code points. JavaScript's string order is different. */
+export function byStoreOrder(a: MinionKey, b: MinionKey): number {
+  return compareCodePoints(a.master, b.master) || compareCodePoints(a.id, b.id);
 }

@@ -2,6 +2,7 @@
 // minion joins those by itself, so somebody has to be told.
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
+import { oncePerList } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { visitAll } from './counts.ts';
@@ -16,10 +17,13 @@ const MARK = ' (not proved)';
 const MINIONS_NAMED = 10;
 const NONE_OF_THEM = 'none of the collections that the export could not write rules for';
 
+const findMarked = oncePerList((all) =>
+  all.filter(({ name, rule }) => name.endsWith(MARK) && !rule).map(({ id }) => id),
+);
+
 /** Returns the marked collections that still have no rule, and those of the masters that have members in them. */
 async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
-  const marked = (await store.listCollections()).filter(({ name, rule }) => name.endsWith(MARK) && !rule);
-  const ids = marked.map(({ id }) => id);
+  const ids = findMarked(await store.listCollections());
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])

@@ -4,8 +4,10 @@ import type { Mutation } from '@colonnade/estate-store';
 import { auditOf, noteChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { type Change, type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { annotate, currentNote, noteResult } from '../estate/reasons.ts';
 import { settleAll, settleMinion } from '../minions/membership/settle.ts';
+import { keyOf } from '../minions/reach.ts';
 import { DOORS } from './doors.ts';
 import { withRuled } from './evaluate.ts';
 
@@ -56,9 +58,22 @@ function audit({ bulk, proposal }: Change, { records }: Outcome): void {
 /** Reconciles memberships, because a rule and a minion that were written concurrently may have missed each other. */
 async function settle(estate: Estate, { actor, bulk }: Change, outcome: Outcome): Promise<void> {
   const mayMatch = ({ kind }: RecordChange) => ['minion', 'inventory', 'collection'].includes(kind);
-  if (outcome.changesRules || (bulk && outcome.records.some(mayMatch)))
+  if (bulk && (outcome.matchedAt !== undefined || outcome.records.some(mayMatch)))
     return void (await settleAll(estate, actor.name));
+  if (outcome.matchedAt !== undefined)
+    return void (await settleAll(estate, actor.name, await findDoubtful(estate, outcome)));
   for (const { kind, after } of outcome.records)
     if ((kind === 'minion' || kind === 'inventory') && after !== undefined)
       await settleMinion(estate, after.master, after.id, actor.name);
+}
+
+/**
+ * Returns the minions that have changed since a rule was matched against them, and those that it moves, which the commit
+ * may have deferred. Undefined stands for all minions.
+ */
+async function findDoubtful({ store }: Estate, { matchedAt, ruled }: Outcome): Promise<string[] | undefined> {
+  const { changed } = await readChanges(store, matchedAt);
+  if (changed === 'all') return undefined;
+  const written = changed.flatMap((key) => /^(?:minion|inventory):(.*)/su.exec(key)?.[1] ?? []);
+  return [...new Set([...written, ...ruled.records.map(({ master = '', id }) => keyOf({ master, id }))])];
 }

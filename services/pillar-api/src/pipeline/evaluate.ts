@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { findEffects } from '../effects/effects.ts';
 import type { Estate } from '../estate/estate.ts';
 import { type Change, type Outcome, ofKind, type PillarChange } from '../estate/pipeline-types.ts';
 import type { CheckParts, Subject } from './checks/check.ts';
@@ -60,7 +61,7 @@ export async function checkRecords(parts: EvaluateParts, change: Change): Promis
     pillars: ofKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
     events: [...grains.events, ...(isComplete ? [] : deriveEvents({ records }))],
-    basis: joinBases(grains.basis, pinsMembers && !completed.changesRules ? undefined : ruleBasis),
+    basis: joinBases(grains.basis, pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis),
     effects: undefined,
     isForced: false,
     held: [],
@@ -98,6 +99,12 @@ export async function checkMinions(parts: EvaluateParts, change: Change, outcome
   );
   const subject = subjectOf(parts.store, change, { ...written, effects });
   const found = await runChecks(parts, 'minions', subject, verdicts);
+  if (change.warnsAmong !== undefined && outcome.faults.length + found.faults.length === 0)
+    await findEffects(parts.store, parts.references, written.mutations, {
+      among: change.warnsAmong,
+      signal: change.signal,
+      onWarnings: (some) => found.warnings.push(...some),
+    });
   const basis = basisOf({ ...compared, records: written.records, claimsAll, verdicts });
   return {
     ...outcome,

@@ -14,9 +14,10 @@ export async function predictHolds(
 ): Promise<Pick<Outcome, 'held' | 'faults'>> {
   const protections = records.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
-  const stored = await store.listCollections();
+  const changed = ofKind(records, 'collection');
+  const stored = changed.length === 0 ? [] : await store.listCollections();
   const collections = new Map(stored.map((one) => [one.id, one]));
-  for (const { id, after } of ofKind(records, 'collection'))
+  for (const { id, after } of changed)
     if (after === undefined) collections.delete(id);
     else collections.set(id, after);
   // An import may write a minion twice: once itself, and once for its memberships by rule.
@@ -30,17 +31,17 @@ export async function predictHolds(
       ...receivedSides(ofKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
       ...ofSchemas,
     ]),
-    collections: [stored, [...collections.values()]] as const,
+    collections: changed.length === 0 ? undefined : ([stored, [...collections.values()]] as const),
     minions: new Map([...minions].map(([key, all]) => [key, [all[0]?.before, all.at(-1)?.after] as const])),
   };
   try {
-    checkProtectedRules(protections, touched.collections[1]);
+    checkProtectedRules(protections, [...collections.values()]);
   } catch (thrown) {
     if (thrown instanceof ColonnadeError) return { held: [], faults: [faultOf(thrown)] };
     throw thrown;
   }
   const faults = protections
-    .filter(({ collection }) => collection !== undefined && !collections.has(collection))
+    .filter(({ collection }) => changed.some(({ id }) => id === collection && !collections.has(id)))
     .map(({ id, collection }) => {
       const why = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
       const steps = `To delete both, delete the protection first. To rename the collection and keep its minions protected, have an admin run "colonnade protection set ${id} --base --propose --reason TEXT" with the protection's other options. Once that is applied, apply the rename, and then narrow the protection again with --collection`;

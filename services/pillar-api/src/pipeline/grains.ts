@@ -2,7 +2,7 @@ import { decodeTree, minionEnv, zInventoryFacts } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, Mutation, OutboxDraft } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
-  createCollectionTree,
+  type CollectionTree,
   grainPathsIn,
   grainsOf,
   pickGrains,
@@ -12,6 +12,7 @@ import { valuesEqual } from '@colonnade/value';
 import { GRAINS } from '../effects/graph.ts';
 import { inPieces } from '../effects/pieces.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
+import { indexCollections } from '../estate/collection-index.ts';
 import { minionEvent } from '../estate/estate-events.ts';
 import type { Outcome } from '../estate/pipeline-types.ts';
 import { keyOf } from '../minions/reach.ts';
@@ -63,9 +64,9 @@ export async function completeGrains(
  */
 function createPathReader(store: Store) {
   const byScope = new Map<string, (readonly string[])[]>();
-  let tree: ReturnType<typeof createCollectionTree> | undefined;
+  let tree: CollectionTree | undefined;
   return async (minion: MinionRecord) => {
-    tree ??= createCollectionTree(await store.listCollections());
+    tree ??= indexCollections(await store.listCollections()).tree;
     const collections = minion.collections.filter((id) => tree?.get(id));
     const envs = (await store.getMaster(minion.master))?.envs ?? [];
     const scopes = [...resolveScopes(AUTO_ENV, { ...minion, collections }, tree).scopes, ...envs];

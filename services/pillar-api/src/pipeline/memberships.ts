@@ -1,25 +1,30 @@
-import { decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
+import { decodeTree, type InventoryFacts, zInventoryFacts } from '@colonnade/contracts';
 import {
-  type InventoryRecord,
+  type CollectionRecord,
   joinMemberships,
   type MinionRecord,
   type Mutation,
   namedCollections,
-  splitMinionKey,
 } from '@colonnade/estate-store';
 import { compareCodePoints } from '@colonnade/value';
-import { minionKeyOf, mutateFleet, mutateMinions } from '../effects/mutated.ts';
+import { minionKeyOf, mutateCollections, mutateMinions } from '../effects/mutated.ts';
+import { inPieces } from '../effects/pieces.ts';
 import { readMinions } from '../effects/read-change.ts';
-import { type Estate, everyRow } from '../estate/estate.ts';
+import { indexCollections } from '../estate/collection-index.ts';
+import type { Estate } from '../estate/estate.ts';
 import type { Change, MinionChange, Outcome } from '../estate/pipeline-types.ts';
-import { isChange, matchRules, rulingOf, writeRuled } from '../minions/membership/settle.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
+import { readWithFacts, type WithFacts } from '../minions/membership/candidates.ts';
+import { rulingOf } from '../minions/membership/ruling.ts';
+import { isChange, matchRules, writeRuled } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
-type Facts = Pick<InventoryRecord, 'facts'>;
+/** Deleted collections map to undefined. */
+type ById = ReadonlyMap<string, CollectionRecord | undefined>;
 
-type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules' | 'matches'> & {
+type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
   minions?: Map<string, MinionChange>;
 };
 
@@ -37,29 +42,33 @@ export async function completeMemberships(
   mutations: readonly Mutation[],
   { bulk, proposal, showsMatches = false }: Pick<Change, 'bulk' | 'proposal' | 'showsMatches'>,
 ): Promise<Completed> {
-  const unchanged = { mutations, ruled: writeRuled([]), changesRules: false };
+  const unchanged = { mutations, ruled: writeRuled([]) };
   if (!mutations.some(mayChangeMemberships)) return unchanged;
   // Only a bulk change can delete a collection along with its rule. Otherwise the store refuses while the collection
   // has members.
   if (!bulk && mutations.some(deletesCollection)) return unchanged;
-  const before = new Map((await store.listCollections()).map((one) => [one.id, one]));
-  const after = mutateFleet(mutations, { collections: before, envs: new Map() }).collections;
-  const changesRules = [...before.keys(), ...after.keys()].some(
-    (id) => before.get(id)?.rule !== after.get(id)?.rule,
-  );
-  const ruling = rulingOf([...after.values()].sort((a, b) => compareCodePoints(a.id, b.id)));
-  if (bulk && !changesRules && ruling.rules.length === 0) return unchanged;
+  const list = await store.listCollections();
+  const before = indexCollections(list).collections;
+  const after = mutateCollections(mutations, before);
+  const reruled = new Map([...after].filter(([id, one]) => before.get(id)?.rule !== one?.rule));
+  const ruling = rulingOf(reruled.size === 0 ? list : sortedList(new Map([...before, ...reruled])));
+  if (bulk && reruled.size === 0 && !ruling.hasRules) return unchanged;
+  const matchedAt = reruled.size === 0 ? undefined : (await readChanges(store)).clock;
 
-  const { stored, inventories } = await readCandidates(store, mutations, changesRules || showsMatches);
-  const written = afterWrite(mutations, stored);
+  const { stored, written, factsOf } = await readNamed(store, mutations);
   const matches: NonNullable<Outcome['matches']>[number][] = [];
-  const changes = [...new Map([...stored, ...written])].flatMap(([key, minion]) => {
-    if (minion === undefined) return [];
-    const matched = matchRules(minion, inventories.get(key), ruling);
-    if (showsMatches) matches.push({ minion, held: matched.held, collections: matched.collections });
-    return isChange(matched) ? matched : [];
-  });
-  if (bulk) return { ...unchanged, changesRules, ruled: writeRuled(changes) };
+  const changes: ReturnType<typeof matchRules>[] = [];
+  const match = (candidate: WithFacts) => {
+    const matched = matchRules(candidate, ruling);
+    if (showsMatches)
+      matches.push({ minion: matched.minion, held: matched.held, collections: matched.collections });
+    if (isChange(matched)) changes.push(matched);
+  };
+  for (const [key, minion] of new Map([...stored, ...written]))
+    if (minion !== undefined) match({ minion, facts: factsOf.get(key) });
+  for await (const candidate of readConcerned(store, showsMatches ? after : reruled))
+    if (!stored.has(keyOf(candidate.minion))) match(candidate);
+  if (bulk) return { ...unchanged, matchedAt, ruled: writeRuled(changes) };
 
   const byRule = new Map(changes.map(({ minion, collections }) => [keyOf(minion), collections]));
   const complete = (one: Mutation): Mutation => {
@@ -69,16 +78,15 @@ export async function completeMemberships(
     return { ...one, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): [string, MinionChange] => {
-    const [ruled, inventory] = [byRule.get(key), inventories.get(key)];
+    const [ruled, facts] = [byRule.get(key), factsOf.get(key)];
     const { byRule: _, ...rest } = minion ?? {};
     const joined = minion && ruled && { ...rest, ...joinMemberships(namedCollections(minion), ruled) };
-    const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
     return [key, { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts }];
   });
   const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
   // A proposal's stored events list the memberships as they were when it was created.
   if (proposal !== undefined) ruled.events = writeRuled(changes).events;
-  return { mutations: mutations.map(complete), ruled, changesRules, matches, minions: new Map(minions) };
+  return { mutations: mutations.map(complete), ruled, matchedAt, matches, minions: new Map(minions) };
 }
 
 /** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */
@@ -91,22 +99,31 @@ function afterWrite(mutations: readonly Mutation[], stored: ReadonlyMap<string, 
   return written;
 }
 
-/** The stored minions whose memberships may change, and the inventories that they will have. */
-async function readCandidates(store: Store, mutations: readonly Mutation[], isEverybody: boolean) {
-  const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? one.record : []));
-  const keys = new Set([...mutations.flatMap((one) => minionKeyOf(one) ?? []), ...sent.map(keyOf)]);
+/** Reads the minions that the mutations name, and the facts that they will have. */
+async function readNamed(store: Store, mutations: readonly Mutation[]) {
+  const sent = new Map(
+    mutations.flatMap((one) => (one.kind === 'inventory.put' ? [[keyOf(one.record), one.record]] : [])),
+  );
+  const keys = new Set([...mutations.flatMap((one) => minionKeyOf(one) ?? []), ...sent.keys()]);
   const stored = (await readMinions(store, keys)) as Map<string, MinionRecord | undefined>;
-  if (isEverybody)
-    for await (const one of everyRow((page) => store.listMinions({}, page))) stored.set(keyOf(one), one);
-  const inventories = new Map<string, Facts | undefined>(sent.map((one) => [keyOf(one), one]));
-  if (stored.size > LIMITS.batchPillars) {
-    for await (const one of everyRow((page) => store.listInventories({}, page)))
-      if (stored.has(keyOf(one)) && !inventories.has(keyOf(one))) inventories.set(keyOf(one), one);
-    return { stored, inventories };
-  }
-  for (const key of new Set(stored.keys()).difference(inventories)) {
-    const { master, id } = splitMinionKey(key);
-    inventories.set(key, await store.getInventory(master, id));
-  }
-  return { stored, inventories };
+  const factsOf = new Map<string, InventoryFacts>();
+  for (const [key, { facts }] of sent) factsOf.set(key, decodeTree(zInventoryFacts, facts));
+  for await (const some of inPieces(keys.difference(sent)))
+    for (const [key, inventory] of await store.pickInventories(some))
+      if (inventory !== undefined) factsOf.set(key, decodeTree(zInventoryFacts, inventory.facts));
+  return { stored, written: afterWrite(mutations, stored), factsOf };
+}
+
+/** Yields the minions that are in one of these collections by rule, or that match its rule. No other can be affected. */
+async function* readConcerned(store: Store, collections: ById): AsyncGenerator<WithFacts> {
+  if (collections.size === 0) return;
+  const { heldBy, hasRules } = rulingOf(sortedList(collections));
+  const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
+  for await (const page of readWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
+    yield* page.filter(({ minion, facts }) => isMember(minion) || heldBy({ ...minion, facts }).length > 0);
+}
+
+function sortedList(collections: ById): CollectionRecord[] {
+  const all = [...collections.values()].filter((one) => one !== undefined);
+  return all.sort((a, b) => compareCodePoints(a.id, b.id));
 }

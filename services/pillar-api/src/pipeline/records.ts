@@ -134,6 +134,7 @@ export function compareRecord(one: Mutation, stored: StoredRecord | undefined): 
     case 'minion.ruled':
     case 'repository.applied':
     case 'scope.requireUnchanged':
+    case 'scope.requireSharedUnchanged':
       return undefined;
     default: {
       // The rest put or delete a whole record.

@@ -1,8 +1,7 @@
 import { type Call, type Explained, type FormerPlace, minionEnv } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { findEffects } from '../effects/effects.ts';
 import { foretell } from '../estate/foretell.ts';
-import type { Change, Door } from '../estate/pipeline-types.ts';
+import type { Door } from '../estate/pipeline-types.ts';
 import { refuse } from '../estate/refuse.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
@@ -26,7 +25,7 @@ const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
  * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
  * result.
  */
-export function explainRoutes({ estate, bus, references }: Parts): readonly Route[] {
+export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
   const depsOf = (call: Call) => ({ store: estate.store, bus, call });
   const answer = async (asked: ExplainQuery, found: Explained) => {
     const body = withPolicies(found, askOf(asked));
@@ -35,20 +34,6 @@ export function explainRoutes({ estate, bus, references }: Parts): readonly Rout
         asked.layers === 'show' ? await describeLayers(estate.store, body, asked.values === 'omit') : body,
     };
   };
-  // The console previews while someone types, so look for hidden mappings in one minion instead of comparing them all.
-  const previewFor = ({ master, minion_id }: ExplainQuery) => ({
-    async preview(change: Change) {
-      const outcome = await estate.preview(change);
-      if (change.door !== 'pillar' || outcome.faults.length > 0) return outcome;
-      const warnings = [...outcome.warnings];
-      await findEffects(estate.store, references, outcome.mutations, {
-        among: [minionEnv(minion_id, master)],
-        signal: change.signal,
-        onWarnings: (found) => warnings.push(...found),
-      });
-      return { ...outcome, warnings };
-    },
-  });
   return [
     // Explains the current pillar, or a past one if `at` is given.
     implement('GET /explain', async ({ query: { at, ...asked }, call }) => {
@@ -85,15 +70,17 @@ export function explainRoutes({ estate, bus, references }: Parts): readonly Rout
       const found = await (at === undefined
         ? explainNow(depsOf(call), asked, suppose)
         : explainPast(depsOf(call), asked, suppose, at));
-      const warn = async (door: Door, mutations: Mutation[]) =>
-        mutations.length === 0 ? [] : await foretell(previewFor(rest), principal.sub, { door, mutations });
+      const warn = async (door: Door, mutations: Mutation[], warnsAmong?: string[]) =>
+        mutations.length === 0 ? [] : await foretell(estate, principal.sub, { door, mutations, warnsAmong });
+      // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
+      const own = [minionEnv(rest.minion_id, rest.master)];
       // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.
       const warnings =
         at === undefined
           ? [
               ...(placed?.warnings ?? []),
               ...(await warn('membership', moved ? await mutationsOfMove(estate.store, moved) : [])),
-              ...(await warn('pillar', await mutationsOf(estate.store, supposed))),
+              ...(await warn('pillar', await mutationsOf(estate.store, supposed), own)),
             ]
           : [];
       return answer(rest, {

@@ -1,6 +1,6 @@
 // Describes a write to one pillar: how its value changes, which minions that affects, and what the writer may regret.
 import { isWholeSecret, minionEnv, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
-import { createSubtrees, type EstateStore, type PillarDraft } from '@colonnade/estate-store';
+import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { isRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
@@ -11,6 +11,7 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Change, Outcome, PillarChange } from '../estate/pipeline-types.ts';
 import { isGenerated } from '../generated/slots.ts';
 import { findOwner } from '../git/owners.ts';
+import { withAllBelow } from '../minions/reach.ts';
 
 type Parts = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
 
@@ -137,8 +138,7 @@ async function sampleMinions(
   { tgtType, tgtId, pillarenv }: PillarDraft,
 ): Promise<string[]> {
   if (tgtType !== 'root' && tgtType !== 'collection') return [pillarenv];
-  const filter =
-    tgtType === 'root' ? {} : { collections: [...createSubtrees(await store.listCollections())([tgtId])] };
+  const filter = tgtType === 'root' ? {} : { collections: [...(await withAllBelow(store, [tgtId]))] };
   const { rows } = await store.listMinions(filter, { after: undefined, limit: SAMPLED });
   return rows.map(({ id, master }) => minionEnv(id, master));
 }

@@ -33,7 +33,12 @@ export async function readChange(
   since: Clock | undefined,
 ): Promise<Change> {
   const { clock, changed } = await readChanges(store, since);
-  return { clock, changed: since === undefined ? [] : changed };
+  if (since === undefined) return { clock, changed: [] };
+  // Inventories are not among the keys that clients are told of.
+  return {
+    clock,
+    changed: changed === 'all' ? changed : changed.filter((key) => !key.startsWith('inventory:')),
+  };
 }
 
 export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {

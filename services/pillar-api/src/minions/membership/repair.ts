@@ -1,7 +1,8 @@
 import type { Clock } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
-import { rulingOf, settleAll } from './settle.ts';
+import { rulingOf } from './ruling.ts';
+import { settleAll } from './settle.ts';
 
 /** Long enough for writes that began under the previous rules to finish. */
 const SECOND_PASS_MS = 60_000;

@@ -1,32 +1,15 @@
-import {
-  type CollectionRule,
-  ColonnadeError,
-  decodeTree,
-  type InventoryFacts,
-  LIMITS,
-  zInventoryFacts,
-} from '@colonnade/contracts';
-import {
-  type CollectionRecord,
-  type InventoryRecord,
-  joinMemberships,
-  type MinionRecord,
-  namedCollections,
-} from '@colonnade/estate-store';
-import { type Candidate, fitRuled, ruleHolds } from '@colonnade/merge';
+import { ColonnadeError, decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
+import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { type Candidate, fitRuled } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
-import { type Estate, everyRow } from '../../estate/estate.ts';
+import type { Estate } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
 import { actorNamed, type Outcome } from '../../estate/pipeline-types.ts';
-import { keyOf } from '../reach.ts';
-import { readRule } from './rule.ts';
+import { readWithFacts, type WithFacts } from './candidates.ts';
+import { type Ruling, rulingOf } from './ruling.ts';
 
-type Store = Pick<
-  Estate['store'],
-  'listCollections' | 'getMinion' | 'getInventory' | 'listMinions' | 'listInventories'
->;
-type Ruling = { rules: readonly { id: string; rule: CollectionRule }[]; mark: string };
-type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collections: readonly string[] };
+type Store = Estate['store'];
+type Change = WithFacts & { collections: readonly string[] };
 
 /** The maximum number of attempts when concurrent changes keep interfering. */
 const TRIES = 20;
@@ -36,7 +19,7 @@ export async function findRuled(
   store: Pick<Store, 'listCollections'>,
   candidate: Candidate,
 ): Promise<readonly string[]> {
-  return fitRuled([], heldBy(candidate, await readRules(store)));
+  return fitRuled([], (await readRules(store)).heldBy(candidate));
 }
 
 /**
@@ -48,7 +31,7 @@ export function withJoined(
   minion: Candidate & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
-  const held = [...new Set([...byRule, ...heldBy(minion, ruling)])].sort(compareCodePoints);
+  const held = [...new Set([...byRule, ...ruling.heldBy(minion)])].sort(compareCodePoints);
   const joined = fitRuled(minion.collections, held);
   return joined.length === 0 ? undefined : joined;
 }
@@ -67,21 +50,25 @@ export async function settleMinion(estate: Estate, master: string, id: string, b
     if (minion === undefined) return;
     const now = `${ruling.mark} ${inventory?.tick ?? ''}`;
     if (now === seen) return;
-    const change = changeOf(minion, inventory, ruling);
-    if (change === undefined || (await write(estate, [change], by))) seen = now;
+    const matched = matchRules(
+      { minion, facts: inventory && decodeTree(zInventoryFacts, inventory.facts) },
+      ruling,
+    );
+    if (!isChange(matched) || (await write(estate, [matched], by))) seen = now;
   }
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
 
 /**
  * Updates the memberships of all minions after a rule change, repeating until nothing is left to change.
+ * @param keys limits the work to these minions
  * @returns the number of minions changed
  * @throws ColonnadeError `conflict`
  */
-export async function settleAll(estate: Estate, by: string): Promise<number> {
+export async function settleAll(estate: Estate, by: string, keys?: readonly string[]): Promise<number> {
   let changed = 0;
   for (let i = 0; i < TRIES; i++) {
-    const changes = await findChanges(estate.store);
+    const changes = await findChanges(estate.store, keys);
     if (changes.length === 0) return changed;
     for (let at = 0; at < changes.length; at += LIMITS.batchPillars) {
       const some = changes.slice(at, at + LIMITS.batchPillars);
@@ -93,60 +80,33 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
 
-/** Holds the minions in memory, and streams their inventories, which are much larger. */
-async function findChanges(store: Store): Promise<Change[]> {
+async function findChanges(store: Store, keys: readonly string[] | undefined): Promise<Change[]> {
   const ruling = await readRules(store);
-  const hasRules = ruling.rules.length > 0;
-  const minions = new Map<string, MinionRecord>();
-  for await (const minion of everyRow((page) => store.listMinions({}, page)))
-    if (hasRules || minion.byRule !== undefined) minions.set(keyOf(minion), minion);
-  if (minions.size === 0) return [];
   const changes: Change[] = [];
-  for await (const inventory of everyRow((page) => store.listInventories({ accepted: true }, page))) {
-    const minion = minions.get(keyOf(inventory));
-    const change = minion && changeOf(minion, inventory, ruling);
-    if (change !== undefined) changes.push(change);
-    minions.delete(keyOf(inventory));
-  }
-  const others = [...minions.values()].flatMap((minion) => changeOf(minion, undefined, ruling) ?? []);
-  return [...changes, ...others];
+  for await (const page of readWithFacts(
+    store,
+    keys,
+    ({ byRule }) => ruling.hasRules || byRule !== undefined,
+  ))
+    changes.push(...page.map((one) => matchRules(one, ruling)).filter(isChange));
+  return changes;
 }
 
 async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling> {
   return rulingOf(await store.listCollections());
 }
 
-/** @param collections sorted by ID */
-export function rulingOf(collections: readonly CollectionRecord[]): Ruling {
-  const ruled = collections.filter(({ rule }) => rule !== undefined);
-  const rules = ruled.map(({ id, rule = '' }) => ({ id, rule: readRule(rule) }));
-  return { rules, mark: ruled.map(({ id, tick }) => `${id}@${tick}`).join() };
-}
-
-/** Returns the IDs of the collections whose rule matches, in sorted order. */
-function heldBy(candidate: Candidate, { rules }: Ruling): readonly string[] {
-  return rules.filter(({ rule }) => ruleHolds(rule, candidate)).map(({ id }) => id);
-}
-
 /** Returns the rule-based memberships that a minion should have. `held` also has the matches that it can't use. */
 export function matchRules(
-  minion: MinionRecord,
-  inventory: Pick<InventoryRecord, 'facts'> | undefined,
+  { minion, facts }: WithFacts,
   ruling: Ruling,
 ): Change & { held: readonly string[] } {
-  const facts = inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
-  const held = heldBy({ master: minion.master, id: minion.id, facts }, ruling);
+  const held = ruling.heldBy({ master: minion.master, id: minion.id, facts });
   return { minion, facts, held, collections: fitRuled(namedCollections(minion), held) };
 }
 
 export function isChange({ minion, collections }: Change): boolean {
   return collections.join() !== (minion.byRule ?? []).join();
-}
-
-/** Returns undefined if the minion already has the rule-based memberships that it should have. */
-function changeOf(...asked: Parameters<typeof matchRules>): Change | undefined {
-  const matched = matchRules(...asked);
-  return isChange(matched) ? matched : undefined;
 }
 
 /**

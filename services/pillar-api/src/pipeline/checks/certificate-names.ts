@@ -38,5 +38,5 @@ async function findClaims(store: Estate['store'], mutations: readonly Mutation[]
   const claims: Claim[] = [];
   for await (const { minion, gained } of findGains(view, change, certificatesIn))
     for (const source of gained) claims.push({ minion, source });
-  return { claims, collections: [...change.fleets[1].collections.values()], changed: change.minions[1] };
+  return { claims, collections: change.fleets[1], changed: change.minions[1] };
 }

@@ -11,11 +11,11 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
-import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
+import { BASE_ENV } from '@colonnade/merge';
 import { canonicalText } from '@colonnade/value';
 import { recipeOf, showPath } from '@colonnade/value/outline';
 import { both } from '../../effects/compare.ts';
-import { allMinions, namedMinions } from '../../effects/effects.ts';
+import { findReach, reachedMinions } from '../../effects/members.ts';
 import type { Minion } from '../../effects/mutated.ts';
 import { inPieces } from '../../effects/pieces.ts';
 import { type EstateChange, readChange, sharedScopesOf } from '../../effects/read-change.ts';
@@ -96,33 +96,32 @@ export async function* findGains(view: EstateView, change: EstateChange, sources
     pillars.flatMap(sourcesOf).map(textOf).sort().join(),
   );
   if (had === has && !change.movesScopes && change.minions[1].size === 0) return;
-  const shared = sharedScopesOf(change.fleets);
   const changed = new Set(added.filter((one) => sourcesOf(one).length > 0).map(({ pillarenv }) => pillarenv));
   const named = [...change.minions[1].keys()]
     .map(splitMinionKey)
     .map(({ master, id }) => minionEnv(id, master));
-  const stored: PillarRecord[] = [];
-  for await (const pillarenv of inPieces(new Set([...shared, ...changed, ...named])))
-    stored.push(...(await view.pickPillars({ pillarenv, isSecret: true })));
-  const gone = new Set(removed.map(({ pid }) => pid));
-  const byScope = both([stored, [...stored.filter(({ pid }) => !gone.has(pid)), ...added]], (pillars) =>
-    Map.groupBy(pillars.flatMap(sourcesOf), ({ pillar }) => pillar.pillarenv),
-  );
-  if (byScope[1].size === 0) return;
-  const keys = new Map(byScope.flatMap((side) => [...side.values()].flat()).map((one) => [one, textOf(one)]));
-  const trees = both(change.fleets, ({ collections }) => createCollectionTree([...collections.values()]));
+  const { byScope, keys, load } = createRecipeReader(view, change, sourcesOf);
+  const reach = findReach(change, changed);
+  // A moved minion may keep as many recipes as it had under its former name.
+  const former = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
+  const shared = sharedScopesOf(change.fleets, reach === 'all' ? undefined : (former?.collections ?? []));
+  await load([...shared, ...changed, ...named]);
+  if (reach === 'all' && byScope[1].size === 0) return;
   const recipesOf = ({ master, id }: Minion, collections: readonly string[], side: 0 | 1) => {
-    const tree = trees[side];
+    const { tree } = change.fleets[side];
     const branches = collections.flatMap(tree.branch).map((one) => collectionEnv(one, tree.get(one)?.owner));
     const envs = change.fleets[side].envs.get(master) ?? [];
     const scopes = new Set([BASE_ENV, ...envs, ...branches, minionEnv(id, master)]);
     return [...scopes].flatMap((scope) => byScope[side].get(scope) ?? []);
   };
-  // A moved minion may keep as many recipes as it had under its former name.
-  const former = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
   const kept = former === undefined ? 0 : recipesOf(former, former.collections, 0).length;
-  const isWide = change.movesScopes || !changed.isDisjointFrom(shared);
-  for await (const page of isWide ? allMinions(view, change) : namedMinions(view, change, changed)) {
+  for await (const page of reachedMinions(view, change, changed, reach)) {
+    await load(
+      sharedScopesOf(
+        change.fleets,
+        page.flatMap(({ collections }) => collections.flat()),
+      ),
+    );
     for (const { minion, collections } of page) {
       const [before, after] = both(collections, (ids, side) => recipesOf(minion, ids, side));
       const known = new Set(before.map((one) => keys.get(one)));
@@ -131,6 +130,31 @@ export async function* findGains(view: EstateView, change: EstateChange, sources
       if (gained.length + count > 0) yield { minion, gained, count };
     }
   }
+}
+
+/** Collects the recipes of the scopes that are passed to `load`, before and after the change. */
+function createRecipeReader(view: EstateView, { pillars }: EstateChange, sourcesOf: typeof recipesIn) {
+  const byScope = [new Map<string, Source[]>(), new Map<string, Source[]>()] as const;
+  const keys = new Map<Source, string>();
+  const loaded = new Set<string>();
+  const gone = new Set(pillars.removed.map(({ pid }) => pid));
+  const addedTo = Map.groupBy(pillars.added, ({ pillarenv }) => pillarenv);
+  const note = (side: 0 | 1, found: readonly PillarRecord[]) => {
+    for (const [scope, sources] of Map.groupBy(found.flatMap(sourcesOf), ({ pillar }) => pillar.pillarenv)) {
+      byScope[side].set(scope, sources);
+      for (const source of sources) keys.set(source, textOf(source));
+    }
+  };
+  async function load(scopes: Iterable<string>): Promise<void> {
+    for await (const pillarenv of inPieces(new Set(scopes).difference(loaded))) {
+      const stored = await view.pickPillars({ pillarenv, isSecret: true });
+      const added = pillarenv.flatMap((scope) => addedTo.get(scope) ?? []);
+      note(0, stored);
+      note(1, [...stored.filter(({ pid }) => !gone.has(pid)), ...added]);
+      for (const scope of pillarenv) loaded.add(scope);
+    }
+  }
+  return { byScope, keys, load };
 }
 
 function findUnsigned(authorities: readonly Authority[], source: Source, minion: Minion): string | undefined {

@@ -1,0 +1,28 @@
+import type { CollectionRule } from '@colonnade/contracts';
+import type { CollectionRecord } from '@colonnade/estate-store';
+import { type Candidate, createMatcher } from '@colonnade/merge';
+import { oncePerList } from '../../estate/collection-index.ts';
+import { readRule } from './rule.ts';
+
+export type Ruling = {
+  hasRules: boolean;
+  /** Returns the IDs of the collections whose rule matches, in sorted order. */
+  heldBy(candidate: Candidate): readonly string[];
+  /** Changes whenever a rule does. */
+  mark: string;
+};
+
+/** Lists share the records that have not changed, so changing one rule doesn't parse the others again. */
+const parsed = new WeakMap<CollectionRecord, CollectionRule>();
+
+/** The collections must be sorted by ID. */
+export const rulingOf = oncePerList((collections): Ruling => {
+  const ruled = collections.filter(({ rule }) => rule !== undefined);
+  const rules = ruled.map((collection) => {
+    const rule = parsed.get(collection) ?? readRule(collection.rule ?? '');
+    parsed.set(collection, rule);
+    return { id: collection.id, rule };
+  });
+  const mark = ruled.map(({ id, tick }) => `${id}@${tick}`).join();
+  return { hasRules: rules.length > 0, heldBy: createMatcher(rules), mark };
+});

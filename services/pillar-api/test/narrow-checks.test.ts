@@ -1,0 +1,346 @@
+// Checks that read only what a change can affect must find exactly what a pass over the whole estate finds.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodeTree, zInventoryFacts } from '@colonnade/contracts';
+import {
+  type EstateStore,
+  findHits,
+  HeldError,
+  type Mutation,
+  namedCollections,
+} from '@colonnade/estate-store';
+import {
+  createCollectionTree,
+  createResolver,
+  factsOf,
+  fitRuled,
+  grainsOf,
+  layeredKeys,
+  mergeScopes,
+  resolveScopes,
+  ruleHolds,
+} from '@colonnade/merge';
+import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
+import type { CoverageOf } from '../src/effects/coverage.ts';
+import { findEffects } from '../src/effects/effects.ts';
+import { readChange } from '../src/effects/read-change.ts';
+import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
+import { pickSnapshot } from '../src/estate/read-snapshot.ts';
+import { watchReferences } from '../src/health/broken-references.ts';
+import { readRule } from '../src/minions/membership/rule.ts';
+import { findGains } from '../src/pipeline/checks/recipes.ts';
+import { completeMemberships } from '../src/pipeline/memberships.ts';
+import {
+  create,
+  findFacts,
+  join,
+  listEnvs,
+  openEstate,
+  place,
+  protect,
+  recipe,
+  targetOf,
+  tell,
+} from './narrow-estate.ts';
+
+/** Each collection's parent. A collection can move only below one that is listed before it. */
+const PARENTS = { eu: undefined, web: 'eu', shop: 'web', db: undefined, lab: 'db', idle: undefined };
+const COLLECTIONS = Object.keys(PARENTS);
+const MINIONS = [...'abcdefghij'].map((letter) => `${letter}.example`);
+const EVERYTHING = { after: undefined, limit: 100 };
+
+const name = fc.constantFrom('x', 'y', 'z');
+const minion = fc.constantFrom(...MINIONS);
+const collection = fc.constantFrom(...COLLECTIONS);
+const site = fc.constantFrom('fra', 'ams');
+const leaf = fc.oneof(
+  { weight: 5, arbitrary: fc.nat(2) },
+  name.map((to) => ({ '!ref': `${to}:k` })),
+  fc.constant({ '!ref': 'colonnade:grains:site' }),
+  fc.constantFrom({ '!remove': null }, recipe()),
+);
+const write = fc.record({
+  scope: fc.oneof(
+    { weight: 8, arbitrary: collection },
+    { weight: 3, arbitrary: minion },
+    fc.constantFrom('base', 'dev'),
+  ),
+  pillar: fc.oneof(
+    {
+      weight: 9,
+      arbitrary: fc.tuple(
+        name,
+        fc.option(fc.record({ k: leaf, l: leaf }, { requiredKeys: [] }), { freq: 2 }),
+      ),
+    },
+    fc.tuple(
+      fc.constant('colonnade_merge'),
+      fc.constantFrom(null, { x: 'deep' }, { '*': { default: 'deep' } }),
+    ),
+  ),
+});
+const rule = fc.oneof(
+  fc.constant(undefined),
+  site.map((value) => JSON.stringify({ field: 'properties.grains.site', op: 'eq', value })),
+  fc.constantFrom('a*', '*').map((pattern) => JSON.stringify({ field: 'minion_id', op: 'glob', pattern })),
+);
+const other = fc.oneof(
+  fc
+    .tuple(minion, fc.shuffledSubarray(COLLECTIONS.slice(0, -1), { maxLength: 2 }))
+    .map(([id, ids]) => join(id, ids)),
+  fc.tuple(minion, fc.option(site, { freq: 3 })).map(([id, at]) => tell(id, at === null ? {} : { site: at })),
+  fc
+    .tuple(fc.constantFrom('db', 'lab'), rule)
+    .map(([id, text]): Mutation => ({ kind: 'collection.rule', id, rule: text, expect: undefined })),
+  fc.oneof(
+    fc.constantFrom(undefined, 'eu', 'web').map((parent) => place('shop', parent)),
+    fc.constantFrom(listEnvs([]), listEnvs(['dev'])),
+    minion.map((id): Mutation => ({ kind: 'minion.delete', master: 'm', id, expect: undefined })),
+  ),
+);
+const step = fc.tuple(
+  fc.uniqueArray(write, { maxLength: 2, selector: ({ scope, pillar }) => `${scope} ${pillar[0]}` }),
+  fc.option(other, { freq: 2 }),
+);
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+
+/** Adapts a step to the records that exist. */
+async function mutationsOf(store: EstateStore, [writes, one]: Step): Promise<Mutation[]> {
+  const exists = async (id: string) => (await store.getMinion('m', id)) !== undefined;
+  if (one?.kind === 'minion.delete') {
+    const own = await store.pickPillars({ pillarenv: [targetOf(one.id).pillarenv] });
+    const deletions = own.map(({ pid }): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined }));
+    return (await exists(one.id)) ? [...deletions, one] : [];
+  }
+  const mutations: Mutation[] = [];
+  if (one?.kind === 'minion.put' || one?.kind === 'inventory.put') {
+    const stored = await store[one.kind === 'minion.put' ? 'getMinion' : 'getInventory']('m', one.record.id);
+    mutations.push({ ...one, expect: stored === undefined ? 'absent' : undefined });
+  } else if (one !== null) mutations.push(one);
+  for (const { scope, pillar } of writes) {
+    if (MINIONS.includes(scope) && !(await exists(scope))) continue;
+    const made = create(scope, pillar[0], pillar[1]);
+    const { tgtType, tgtId, pillarenv, value, isSecret } = made.record;
+    const { pid } = (await store.findPillar(tgtType, tgtId, pillar[0], pillarenv)) ?? {};
+    if (pid === undefined) mutations.push(...(pillar[1] === null ? [] : [made]));
+    else if (pillar[1] === null) mutations.push({ kind: 'pillar.delete', pid, expectTick: undefined });
+    else mutations.push({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret });
+  }
+  return mutations;
+}
+
+async function describeEffects(store: EstateStore, references: ReferenceCache, mutations: Mutation[]) {
+  let coverageOf: CoverageOf | undefined;
+  const warnings: string[] = [];
+  const effects = await findEffects(store, references, mutations, {
+    suspectsAll: true,
+    onWarnings: (found) => warnings.push(...found.map(({ detail }) => detail)),
+    onCoverage(found) {
+      coverageOf = found;
+    },
+  });
+  const textsOf = (rows: readonly { minions: string[] }[], more = (_row: never) => ({})) =>
+    rows.map((row) => show({ ...row, minions: row.minions.toSorted(), ...more(row as never) })).sort();
+  const { affected, changes, broken } = effects;
+  return {
+    found: { affected, changes: textsOf(changes), broken: textsOf(broken), warnings: warnings.sort() },
+    coverage: coverageOf && textsOf(changes, coverageOf),
+  };
+}
+
+function show(value: unknown): string {
+  return JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? Number(part) : part));
+}
+
+/** Merges every minion's whole pillar, and counts those that have a broken reference. */
+async function countBroken(store: EstateStore): Promise<number> {
+  const tree = createCollectionTree((await pickSnapshot(store, { collections: true })).collections ?? []);
+  const envs = ['auto', ...((await store.getMaster('m'))?.envs ?? []).map((env) => `auto,${env}`)];
+  let count = 0;
+  for (const one of (await store.listMinions({}, EVERYTHING)).rows) {
+    const grains = grainsOf(await store.getInventory('m', one.id));
+    let faults = 0;
+    for (const env of envs) {
+      const { scopes } = resolveScopes(env, one, tree);
+      const read = await pickSnapshot(store, { scopes });
+      const keys = layeredKeys(mergeScopes(scopes, (scope) => read.scopes.get(scope) ?? []));
+      const options = { facts: factsOf('m', one.id), grains, supposesGenerated: true, mostFaults: 100 };
+      const resolver = createResolver((wanted) => keys.find((key) => key.name === wanted), options);
+      for (const key of keys) resolver.resolve(key.name);
+      faults += resolver.faults.length;
+    }
+    count += Math.min(faults, 1);
+  }
+  return count;
+}
+
+/** Evaluates every rule for every minion. */
+async function assertSettled(store: EstateStore): Promise<void> {
+  const { collections = [] } = await pickSnapshot(store, { collections: true });
+  for (const one of (await store.listMinions({}, EVERYTHING)).rows) {
+    const inventory = await store.getInventory('m', one.id);
+    const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
+    const held = collections.filter(({ rule }) => rule && ruleHolds(readRule(rule), { ...one, facts }));
+    const ids = held.map(({ id }) => id);
+    assert.deepEqual(one.byRule ?? [], fitRuled(namedCollections(one), ids));
+  }
+}
+
+test('the narrow checks find exactly what the full ones do, while another process writes', async () => {
+  await using estate = await openEstate();
+  const { store } = estate;
+  const marker = create('base', 'marker', 1);
+  await estate.write([
+    { kind: 'reviews.switch', isOn: true },
+    listEnvs(['dev'], 'absent'),
+    ...Object.entries(PARENTS).map(([id, parent]) => place(id, parent, 'absent')),
+    ...MINIONS.map((id, n) => join(id, [COLLECTIONS[n % 5] as string], 'absent')),
+    ...MINIONS.map((id) => tell(id, { site: 'fra' }, 'absent')),
+    ...['x', 'y', 'z'].map((one) => create('base', one, { k: 1 })),
+    ...['web', 'idle'].map(protect),
+    marker,
+  ]);
+  // Writing the same value to `base` changes nothing, but makes a comparison visit every minion and collection.
+  const { pid, value } = marker.record;
+  const widening: Mutation = { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: false };
+  const references = createReferenceCache(store);
+  const examine = watchReferences(store, references);
+  const seen = new Set<string>();
+
+  for (const one of fc.sample(step, generatedCases(3000))) {
+    const completed = await completeMemberships(store, await mutationsOf(store, one), {});
+    const mutations = [...completed.mutations, ...completed.ruled.mutations];
+    if (mutations.length === 0) continue;
+
+    const narrow = await describeEffects(store, references, mutations);
+    const full = await describeEffects(store, references, [...mutations, widening]);
+    assert.deepEqual(narrow.found, full.found);
+    if (narrow.coverage !== undefined) assert.deepEqual(narrow.coverage, full.coverage);
+    const { hash } = await findFacts(store, references, mutations);
+    assert.equal(hash, (await findFacts(store, references, [...mutations, widening])).hash);
+
+    await using view = await store.openView();
+    const change = await readChange(view, mutations);
+    const gainsOf = async (asked: typeof change) =>
+      (await Array.fromAsync(findGains(view, asked), show)).sort();
+    const gains = await gainsOf(change);
+    assert.deepEqual(gains, await gainsOf({ ...change, movesScopes: true }));
+
+    if (mutations.every(({ kind }) => kind.startsWith('pillar.'))) {
+      const all = await store.listCollections();
+      const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
+      const touched = { scopes, collections: [all, all] as const, minions: new Map() };
+      const hits = await findHits(await store.listProtections(), touched, store);
+      const held = await estate.write(mutations, true).catch((thrown: unknown) => thrown);
+      assert.ok(held instanceof HeldError);
+      assert.deepEqual(
+        held.protections,
+        hits.map(({ protection }) => protection.id),
+      );
+      seen.add(hits.length > 0 ? 'held' : 'not held');
+    }
+
+    await estate.write(mutations);
+    await assertSettled(store);
+    const findings = await examine();
+    assert.deepEqual(findings, await watchReferences(estate.other, references)());
+    const broken = await countBroken(store);
+    assert.equal(Number(/\d+/u.exec(findings[0]?.problem?.title ?? '') ?? 0), broken);
+
+    seen.add(broken > 0 ? 'broken' : 'healthy');
+    if (gains.length > 0) seen.add('recipes');
+    if (completed.ruled.mutations.length > 0) seen.add('ruled');
+    if (narrow.coverage?.some((row) => row.includes('"collections"'))) seen.add('covered');
+  }
+  assert.deepEqual([...seen].sort(), [
+    'broken',
+    'covered',
+    'healthy',
+    'held',
+    'not held',
+    'recipes',
+    'ruled',
+  ]);
+});
+
+/** Counts the rows that are read through a store or its views. A list that was returned before is not read again. */
+function countRows<T extends object>(source: T, tally: { rows: number; known: WeakSet<object> }): T {
+  const count = (found: unknown): unknown => {
+    if (typeof found !== 'object' || found === null || tally.known.has(found)) return found;
+    if ('pages' in found) return countRows(found, tally);
+    tally.known.add(found);
+    const rows = 'rows' in found ? found.rows : found;
+    tally.rows += Array.isArray(rows) ? rows.length : rows instanceof Map ? rows.size : 1;
+    return found;
+  };
+  async function* countPages(pages: AsyncIterable<unknown>) {
+    for await (const page of pages) yield count(page);
+  }
+  return new Proxy(source, {
+    get(real, key) {
+      const member = Reflect.get(real, key);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]) =>
+        key === 'pages' ? countPages(member(...args)) : member(...args).then(count);
+    },
+  });
+}
+
+/** Returns the number of rows that each operation reads in an estate with four minions for each role. */
+async function measureReads(roles: number): Promise<Record<string, number>> {
+  await using estate = await openEstate();
+  await estate.write([
+    { kind: 'reviews.switch', isOn: true },
+    listEnvs([], 'absent'),
+    place('all', undefined, 'absent'),
+  ]);
+  for (let n = 0; n < roles; n++) {
+    const members = [...'abcd'].map((letter) => `${letter}.${n}`);
+    await estate.write([
+      place(`role${n}`, 'all', 'absent'),
+      ...members.flatMap((id) => [join(id, [`role${n}`], 'absent'), tell(id, { site: 'fra' }, 'absent')]),
+      create(`role${n}`, `app${n}`, { site: { '!ref': 'colonnade:grains:site' }, password: recipe() }),
+    ]);
+  }
+  await estate.write([protect('all')]);
+  const tally = { rows: 0, known: new WeakSet() };
+  const store = countRows(estate.store, tally);
+  const references = createReferenceCache(store);
+  const examine = watchReferences(store, references);
+  const healthAfter = (mutation: Mutation) => () => estate.write([mutation]).then(examine);
+  const gainsOf = (mutation: Mutation) => async () => {
+    await using view = await store.openView();
+    return await Array.fromAsync(findGains(view, await readChange(view, [mutation])));
+  };
+  const toRole = create('role0', 'copy', { '!ref': 'app0:site' });
+  const operations = {
+    outcome: () => describeEffects(store, references, [toRole]),
+    proposal: () => findFacts(store, references, [toRole]),
+    recipe: gainsOf(create('role0', 'word', recipe())),
+    registration: gainsOf(join('new.0', ['role0'], 'absent')),
+    'health after a role': healthAfter(toRole),
+    'health after an inventory': healthAfter(tell('a.1', {})),
+    'health while a minion is broken': healthAfter(create('a.0', 'own', 1)),
+    'health after a new collection': healthAfter(place('new', 'all', 'absent')),
+  };
+  await examine();
+  const counts: Record<string, number> = {};
+  for (const [what, run] of Object.entries(operations)) {
+    await store.listCollections();
+    tally.rows = 0;
+    await run();
+    counts[what] = tally.rows;
+  }
+  // That change has the collections read again, but no minion.
+  return {
+    ...counts,
+    'health after a new collection': (counts['health after a new collection'] ?? 0) - roles,
+  };
+}
+
+test('a change to one collection or minion reads no more rows in a larger estate', async () => {
+  const small = await measureReads(3);
+  assert.ok(Object.values(small).every((rows) => rows > 0));
+  assert.deepEqual(await measureReads(30), small);
+});

@@ -1,0 +1,89 @@
+// An estate on SQLite, and the mutations with which the tests of narrow checks change it.
+import { randomUUID } from 'node:crypto';
+import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonnade/contracts';
+import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import { tempDir } from '../../../test/support/temp.ts';
+import { previewFacts } from '../src/approvals/facts.ts';
+import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
+import type { ReferenceCache } from '../src/effects/reference-cache.ts';
+import { actorNamed } from '../src/estate/pipeline-types.ts';
+import { writeRuled } from '../src/minions/membership/settle.ts';
+import { compareRecords } from '../src/pipeline/records.ts';
+
+/** `store` and `other` share one file, the way that two processes do. Only `other` writes. */
+export async function openEstate() {
+  await using stack = new AsyncDisposableStack();
+  const path = `${stack.use(await tempDir('narrow')).path}/estate.sqlite`;
+  const other = stack.use(await openSqliteStore({ path }));
+  const store = stack.use(await openSqliteStore({ path }));
+  const write = (mutations: readonly Mutation[], isTrial = false) =>
+    other.write({ mutations, events: [], by: 'ann', atMs: 0, clearance: { isAutomatic: !isTrial, isTrial } });
+  const owned = stack.move();
+  return { store, other, write, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+/** Minions have a dot in their IDs. */
+export function targetOf(scope: string) {
+  if (scope === 'base' || scope === 'dev') return { ...rootTarget, pillarenv: scope };
+  return scope.includes('.') ? minionTarget(scope, 'm') : collectionTarget(scope, 'ann');
+}
+
+/** A value with a marker becomes an outline. */
+export function create(
+  scope: string,
+  name: string,
+  plain: unknown,
+): Extract<Mutation, { kind: 'pillar.create' }> {
+  const isSecret = JSON.stringify(plain).includes('"!');
+  const value = isSecret
+    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
+    : fromPlain(plain);
+  return { kind: 'pillar.create', record: { pid: randomUUID(), ...targetOf(scope), name, value, isSecret } };
+}
+
+export function join(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
+  return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
+}
+
+export function place(id: string, parentId: string | undefined, expect?: 'absent'): Mutation {
+  return { kind: 'collection.put', expect, record: { id, name: id, parentId, owner: 'ann' } };
+}
+
+export function listEnvs(envs: readonly string[], expect?: 'absent'): Mutation {
+  return { kind: 'master.put', expect, record: { id: 'm', envs, tokenIds: [], onUnknownMinion: 'refuse' } };
+}
+
+export function tell(id: string, grains: object, expect?: 'absent'): Mutation {
+  return {
+    kind: 'inventory.put',
+    expect,
+    record: { master: 'm', id, facts: fromPlain({ properties: { grains } }) },
+  };
+}
+
+export function protect(collection: string): Mutation {
+  const people = { approvers: ['lead'], approvals: 1, trusted: [], onCall: [], tokens: [] };
+  return { kind: 'protection.put', expect: 'absent', record: { id: collection, collection, ...people } };
+}
+
+export function recipe(): object {
+  return { '!generate': { type: 'password', per: 'minion', state: { id: '0123456789abcdef' } } };
+}
+
+/** Returns what an approval of these mutations would cover. */
+export async function findFacts(
+  store: EstateStore,
+  references: ReferenceCache,
+  mutations: readonly Mutation[],
+) {
+  const preview = async ({ watch }: WatchedChange) => ({
+    mutations,
+    records: await compareRecords(store, mutations),
+    ruled: writeRuled([]),
+    effects: await findEffects(store, references, mutations, { watch }),
+  });
+  const parts = { estate: { store, preview }, references } as unknown as Parameters<typeof previewFacts>[0];
+  const change = { door: 'pillar', actor: actorNamed('ann'), mutations } as const;
+  return (await previewFacts(parts, change, Number.MAX_SAFE_INTEGER)).facts;
+}
