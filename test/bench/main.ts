@@ -17,6 +17,7 @@ import { webConsole } from './figures/console.ts';
 import { effects } from './figures/effects.ts';
 import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
+import { growth } from './figures/growth.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
 import { importing } from './figures/import.ts';
@@ -55,6 +56,7 @@ const figures: readonly Figure[] = [
     open,
     size,
     largeEstate,
+    growth,
     writes,
     importing,
     effects,

@@ -7,10 +7,19 @@ const TICK_US = 10_000;
 
 /** Returns the user and system CPU time that a process has used, in microseconds. Works on Linux only. */
 export function processorUs(pid: number): number {
+  return readTimes(pid, 11);
+}
+
+/** Returns the same for the child processes of this process that have ended. */
+export function childrenUs(): number {
+  return readTimes('self', 13);
+}
+
+function readTimes(pid: number | 'self', at: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /su, '')
     .split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
+  return (Number(fields[at]) + Number(fields[at + 1])) * TICK_US;
 }
 
 /** Waits for leftover work, such as writing audit records, so that it is not charged to the next trial. */

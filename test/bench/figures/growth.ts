@@ -1,0 +1,83 @@
+import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
+import { interleave } from '../measure.ts';
+import { type BenchStack, type BenchStore, startBenchStack } from '../parts/bench-stack.ts';
+import { fillGrowingEstate, shapeOf } from '../parts/growing-estate.ts';
+import { type Operation, prepareOperations } from '../parts/growth-operations.ts';
+import { childrenUs, processorUs } from '../parts/processor.ts';
+
+const MINIONS = { small: 500, usual: 5000, large: 100_000 };
+const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
+/** How much more an operation may grow than its job needs. */
+const MARGIN = 1.5;
+
+/** Compares the CPU time of everyday operations in two estates that differ only in size. */
+export const growth: Figure = {
+  name: 'growth',
+  about: 'everyday operations with 500 and 5,000 minions, on both stores (--large: 100,000, on SQLite)',
+  async measure(options) {
+    const rows: Row[] = [];
+    for (const store of options.large ? (['sqlite'] as const) : (['sqlite', 'mongo'] as const))
+      rows.push(...(await rowsOrNone(store, options, () => compareSizes(store, options))));
+    return rows;
+  },
+};
+
+async function compareSizes(store: BenchStore, options: BenchOptions): Promise<Row[]> {
+  const { repeats, large: isLarge, report } = options;
+  const minions = isLarge ? MINIONS.large : MINIONS.usual;
+  const settings = { REQUESTS_PER_MINUTE: '100000000' };
+  await using smallBench = await startBenchStack(store, 1, settings);
+  const small = await prepareTrials(smallBench, MINIONS.small, options);
+  await using largeBench = await startBenchStack(store, 1, settings);
+  const large = await prepareTrials(largeBench, minions, options);
+  const rows: Row[] = [];
+  for (const [i, { what, needs, trial: ours }] of large.entries()) {
+    const measure = async () => {
+      const found = await interleave(repeats, { ours, floor: (small[i] as (typeof small)[number]).trial });
+      const [ofLarge, ofSmall] = [found.ours.ms, found.floor.ms];
+      // A run takes minutes, so report each figure as soon as it is ready.
+      report(`${what}: ${ofSmall.median.toFixed(1)} ms, then ${ofLarge.median.toFixed(1)} ms`);
+      const title = `${STORE_NAMES[store]}, ${minions.toLocaleString('en')} minions: ${what}`;
+      const row = against(
+        {
+          what: title,
+          unit: 'CPU ms',
+          better: 'lower',
+          ours: ofLarge,
+          floor: ofSmall,
+          floorIs: `${MINIONS.small} minions`,
+        },
+        needs === undefined
+          ? { atMost: MARGIN, called: 'needs no growth' }
+          : { atMost: (MARGIN * minions) / MINIONS.small, called: `needs ${needs}` },
+      );
+      return [row];
+    };
+    rows.push(...(await rowsOrNone(what, options, measure)));
+  }
+  return rows;
+}
+
+/** Fills an estate, and returns a trial for each operation. */
+async function prepareTrials(bench: BenchStack, minions: number, { trialMs, report }: BenchOptions) {
+  const { stack, storePids } = bench;
+  // Generations run in the background, and have a figure of their own.
+  await stack.hooks.kill('SIGTERM');
+  const shape = shapeOf(minions);
+  await fillGrowingEstate(bench, shape);
+  report(`filled an estate with ${minions} minions`);
+  const pids = [stack.api.pid, stack.sink.pid, ...storePids];
+  const usedMs = () => pids.reduce((sum, pid) => sum + processorUs(pid), childrenUs()) / 1000;
+  // A trial is limited by CPU time, so that a busy machine gives it as many samples as an idle one.
+  const repeat = async ({ prepare, run }: Operation) => {
+    let [ms, runs] = [0, 0];
+    for (; ms < trialMs / 10; runs++) {
+      await prepare?.();
+      const beforeMs = usedMs();
+      await run();
+      ms += usedMs() - beforeMs;
+    }
+    return { ms: ms / runs };
+  };
+  return (await prepareOperations(bench, shape)).map((one) => ({ ...one, trial: () => repeat(one) }));
+}

@@ -1,0 +1,125 @@
+// The operations of the `growth` figure. They use only the HTTP API and the CLI, so they also run on earlier releases.
+import { execFile } from 'node:child_process';
+import process from 'node:process';
+import { promisify } from 'node:util';
+import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { programOf } from '../../support/bundles.ts';
+import type { BenchStack } from './bench-stack.ts';
+import { MASTER, type Shape, settingsOf } from './growing-estate.ts';
+
+export type Operation = {
+  what: string;
+  /** What the job must read more of in a larger estate, if anything. */
+  needs?: string;
+  /** Runs before each `run`, and is not measured. */
+  prepare?(): Promise<unknown>;
+  run(): Promise<unknown>;
+};
+
+const OUTCOME = { prefer: 'outcome' };
+const ANY = { 'if-match': '*' };
+const NEW = { 'if-none-match': '*' };
+
+/** Protects the collection `prod`, and returns the operations in the order in which they must run. */
+export async function prepareOperations({ api, stack }: BenchStack, shape: Shape): Promise<Operation[]> {
+  const ask = async (request: string, body?: object, headers = {}, client: ApiClient = api) => {
+    const [method = '', path = ''] = request.split(' ');
+    const sent = { 'colonnade-reason': 'Benchmark', ...headers };
+    const { value } = await client.call(method, path, body && fromPlain(body), sent);
+    return toPlain(value ?? null) as Record<string, string>;
+  };
+  const download = async (path: string) => (await api.stream('GET', path)).arrayBuffer();
+  const find = async (filter: object, name: string) => {
+    const { items } = await ask('POST /pillars/search', { ...filter, name });
+    return (items as unknown as [{ pid: string }])[0].pid;
+  };
+  const inRole = async (n: number, name: string) => {
+    const { pillars } = await ask(`GET /collections/role-${n}`);
+    const all = pillars as unknown as { pid: string; name: string }[];
+    return all.find((one) => one.name === name)?.pid;
+  };
+  const member = shape.minion(2).id;
+  const pids = {
+    plain: await inRole(2, 'service2_1'),
+    referenced: await inRole(2, 'service2_0'),
+    protected: await inRole(0, 'service0_1'),
+    own: await find({ scopes: [`minion_id:${member};master:${MASTER}`] }, 'network'),
+    base: await find({ scopes: ['base'] }, 'base_0'),
+  };
+  let revision = 1;
+  const write = (pid: string | undefined, headers = {}, query = '') =>
+    ask(`PUT /pillars/${pid}${query}`, { value: settingsOf(++revision) }, { ...ANY, ...headers });
+
+  const { token = '' } = await ask('POST /tokens', { sub: 'lead', roles: ['viewer'] });
+  const approver = createApiClient(stack.api.url, token);
+  const approveAndApply = async ({ id }: Record<string, string>) => {
+    const { digest } = await ask(`GET /proposals/${id}/effects`, undefined, {}, approver);
+    await ask(`POST /proposals/${id}/approve`, { digest }, {}, approver);
+    await ask(`POST /proposals/${id}/apply`);
+  };
+  await ask('PUT /review', { enabled: true });
+  await ask('PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, NEW);
+  let lifted: Promise<void> | undefined;
+  const liftProtection = () => {
+    lifted ??= ask('DELETE /protections/prod?propose=true', undefined, ANY).then(approveAndApply);
+    return lifted;
+  };
+
+  const register = async () => {
+    const id = `new-${++revision}.example`;
+    await ask('POST /inventories', { master: MASTER, minion_id: id, ...shape.minion(3).facts });
+    await ask(`PUT /masters/${MASTER}/minions/${id}`, { collections: [] }, NEW);
+  };
+  const rule = () => ({ field: 'roles', op: 'in', values: ['role-2', `unused-${++revision}`] });
+  const health = () => ask('GET /health');
+  const since = new Date().toISOString();
+  const findRecent = ['audit', 'find', '--log', stack.auditLog, '--since', since];
+  const ofMember = `master=${MASTER}&minion_id=${member}`;
+  return [
+    {
+      what: '`audit find --since`',
+      run: () => promisify(execFile)(process.execPath, [programOf('colonnade'), ...findRecent]),
+    },
+    { what: '`health`, nothing changed', run: health },
+    { what: '`health` after a write to one role', prepare: () => write(pids.plain), run: health },
+    { what: '`health` after a write to one minion', prepare: () => write(pids.own), run: health },
+    { what: 'a write to one role', run: () => write(pids.plain) },
+    { what: 'a write to one role, with its outcome', run: () => write(pids.plain, OUTCOME) },
+    { what: "a write to one role's referenced pillar", run: () => write(pids.referenced) },
+    { what: 'a write to one minion, with its outcome', run: () => write(pids.own, OUTCOME) },
+    {
+      what: 'proposing, approving and applying a write to one role',
+      run: () => write(pids.protected, {}, '?propose=true').then(approveAndApply),
+    },
+    { what: 'registering a minion with its inventory', run: register },
+    { what: "a pillar's history", run: () => ask(`GET /pillars/${pids.base}/versions`) },
+    { what: '`explain`', run: () => ask(`GET /explain?${ofMember}`) },
+    { what: '`audit list --limit 50`', run: () => ask('GET /audit?limit=50') },
+    { what: '`export`', needs: 'every record', run: () => download('/export?format=json') },
+    { what: "`pull`, the server's part", needs: 'every record', run: () => download('/estate-files') },
+    {
+      what: 'proposing, approving and applying a write to `base`',
+      needs: 'every minion',
+      run: () => write(pids.base, {}, '?propose=true').then(approveAndApply),
+    },
+    // The protection would hold the rest.
+    {
+      what: '`health` after a write to `base`',
+      needs: 'every minion',
+      prepare: () => liftProtection().then(() => write(pids.base)),
+      run: health,
+    },
+    {
+      what: "a rule's preview",
+      needs: 'every inventory',
+      run: () => ask('POST /collections/role-2/rule/preview', { rule: rule() }),
+    },
+    // This comes last, because a background job then checks all memberships twice.
+    {
+      what: 'changing one rule',
+      needs: 'every inventory',
+      run: () => ask('PUT /collections/role-2/rule', rule(), ANY),
+    },
+  ];
+}
