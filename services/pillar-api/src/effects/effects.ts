@@ -134,8 +134,21 @@ export async function findWholePillars(
   for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
   if (members.length === 0) return members;
 
+  const names = await readNames(view, change, members);
+  const among = members.map(({ minion }) => minionEnv(minion.id, minion.master));
+  const graphs = [await references(), graphOf(change)];
+  await compareAll(view, { ...change, names: [...names] }, graphs, {
+    fromNothing: true,
+    among,
+    watch: () => watcher,
+  });
+  return members;
+}
+
+/** Returns the names that a new minion and these minions have after the change, in any environment. */
+async function readNames(view: EstateView, change: EstateChange, members: readonly Member[]) {
   const { tree, envs } = change.fleets[1];
-  const scopes = new Set<string>();
+  const scopes = new Set([BASE_ENV]);
   for (const { minion, collections: sides } of members) {
     const listed = envs.get(minion.master) ?? [];
     const placed = { ...minion, collections: sides[1].filter((id) => tree.get(id)) };
@@ -146,14 +159,7 @@ export async function findWholePillars(
   for await (const pillarenv of inPieces(scopes))
     for (const name of namesOf((await view.pickPillars({ pillarenv })).filter(reachesMinions)))
       names.add(name);
-  const among = members.map(({ minion }) => minionEnv(minion.id, minion.master));
-  const graphs = [await references(), graphOf(change)];
-  await compareAll(view, { ...change, names: [...names] }, graphs, {
-    fromNothing: true,
-    among,
-    watch: () => watcher,
-  });
-  return members;
+  return names;
 }
 
 function graphOf({ pillars }: EstateChange): Graph {
@@ -174,8 +180,12 @@ export async function findBroken(
   graph: Graph,
   options: Pick<Search, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
-  const change = { ...estate, names: [...graph.targets.keys()] };
-  return await compareAll(view, change, [graph], { ...options, fromNothing: true });
+  const { within = [BASE_ENV] } = options;
+  const names =
+    findReach(estate, within) === 'all'
+      ? graph.targets.keys()
+      : await readNames(view, estate, (await Array.fromAsync(reachedMinions(view, estate, within))).flat());
+  return await compareAll(view, { ...estate, names: [...names] }, [graph], { ...options, fromNothing: true });
 }
 
 /**
@@ -208,7 +218,11 @@ async function compareAll(
   const judge = createJudge(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
   const onlyBroken = watcher === undefined && (firstBroken || fromNothing || onlyMisfits);
-  const affected = [...follow(graphs, 'referrers', change.names), ...held.moved];
+  // A search lists all of its minions' names, so any other referrer belongs to other minions.
+  const affected = [
+    ...(fromNothing ? change.names : follow(graphs, 'referrers', change.names)),
+    ...held.moved,
+  ];
   const mayBreak = (name: string) =>
     held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
   const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || mayBreak(name))));

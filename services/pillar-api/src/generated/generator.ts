@@ -1,10 +1,11 @@
-import { readOutline } from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
+import { parseEnv, readOutline } from '@colonnade/contracts';
+import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
 import { backoffMs } from '@colonnade/service-kit/backoff';
 import type { Round } from '@colonnade/service-kit/jobs';
 import { markersIn, recipeOf } from '@colonnade/value/outline';
+import { writtenPidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { MinionKey } from '../minions/reach.ts';
+import { keyOf, type MinionKey, withAllBelow } from '../minions/reach.ts';
 import { findAllSlots, findSlotsOf } from './find.ts';
 import { type Pass, type PassParts, runPass } from './pass.ts';
 import { scheduledMs } from './slots.ts';
@@ -32,8 +33,10 @@ const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
 const REST_FACTOR = 4;
 
 export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
-  /** Minions whose memberships have changed. */
-  const minions = new Map<string, MinionKey>();
+  /** Minions whose memberships have changed, as `master/id`. */
+  const minions = new Set<string>();
+  /** Pillars whose minions may need other values now. */
+  const pids = new Set<string>();
   let nextMs = 0;
   let restUntilMs = 0;
   let failedPasses = 0;
@@ -46,29 +49,41 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
   const isPassDue = () => Date.now() >= Math.max(nextMs, restUntilMs);
   const startOver = (): void => {
     minions.clear();
+    pids.clear();
     nextMs = Date.now() + PERIOD_MS;
+  };
+
+  const askFor = (mutation: Mutation): void => {
+    const pid = /^pillar\.(?:create|update|delete)$/u.test(mutation.kind)
+      ? writtenPidOf(mutation)
+      : undefined;
+    // Only a full pass can tell the health check that a failure is over.
+    if (pid === undefined || !last?.hasRecipes || last.isUnfinished) return askAt(0);
+    pids.add(pid);
+    notices += 1;
   };
 
   const noticeOne = (mutation: Mutation): void => {
     const fields = 'record' in mutation ? mutation.record : mutation;
     if (mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled') {
-      const { master, id } = fields as MinionKey;
-      minions.set(`${master}/${id}`, { master, id });
+      minions.add(keyOf(fields as MinionKey));
       notices += 1;
     }
     const outline = 'value' in fields ? readOutline(fields.value) : undefined;
     const recipes = markersIn(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
     for (const { marker } of recipes) {
-      const { per, every } = recipeOf(marker);
-      askAt(
-        per === undefined && mutation.kind !== 'pillar.restore' ? scheduledMs(marker, every as string) : 0,
-      );
+      const { per, every, type } = recipeOf(marker);
+      if (per === undefined && mutation.kind !== 'pillar.restore')
+        askAt(scheduledMs(marker, every as string));
+      // The health check learns of CAs from a full pass.
+      else if (type === 'certificate') askAt(0);
+      else askFor(mutation);
     }
     // A new reference, a deleted override or a moved collection can make a recipe apply to more minions.
     const mayUncover = outline
       ? !outline.generated
       : /^(?:pillar\.delete|collection\.(?!rule)|master\.)/u.test(mutation.kind);
-    if (mayUncover && last?.hasRecipes) askAt(0);
+    if (mayUncover && last?.hasRecipes) askFor(mutation);
   };
 
   const passOverAll = async (round: Round): Promise<void> => {
@@ -81,9 +96,15 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     if (last.isUnfinished) askAt(Date.now() + backoffMs(failedPasses, RETRY));
   };
   const passOverMinions = async (round: Round): Promise<void> => {
-    const changed = [...minions.values()];
+    const [changed, written] = [new Set(minions), [...pids]];
     minions.clear();
-    const pass = await runPass(findSlotsOf(store, changed), parts, round);
+    pids.clear();
+    for (const pid of written) {
+      const keys = await findReceivers(store, pid);
+      if (keys === undefined) askAt(0);
+      for (const key of keys ?? []) changed.add(key);
+    }
+    const pass = await runPass(findSlotsOf(store, Array.from(changed, splitMinionKey)), parts, round);
     // Only a full pass reports to the health check, so request one after a failure.
     askAt(pass.isUnfinished ? 0 : pass.nextMs);
   };
@@ -94,7 +115,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     },
     ask: () => askAt(0),
     async isDue() {
-      if (minions.size === 0 && !isPassDue()) return false;
+      if (minions.size + pids.size === 0 && !isPassDue()) return false;
       const seen = notices;
       const { rows } = await store.listOutlines({ after: undefined, limit: 1 });
       if (rows.length > 0) return true;
@@ -113,4 +134,12 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     },
     lastPass: () => last,
   };
+}
+
+/** Returns the minions that have a pillar's scope, even if it is deleted, or undefined if any minion may. */
+async function findReceivers(store: Estate['store'], pid: string): Promise<readonly string[] | undefined> {
+  const env = parseEnv((await store.getVersion(pid))?.pillarenv ?? '');
+  if (env.kind === 'minion') return [keyOf({ master: env.master, id: env.minionId })];
+  if (env.kind !== 'collection') return undefined;
+  return await store.pickMinionKeys({ collections: [...(await withAllBelow(store, [env.collectionId]))] });
 }

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Mutation } from '@colonnade/estate-store';
+import type { Round } from '@colonnade/service-kit/jobs';
+import { create, join, listEnvs, openEstate, place, recipe } from '../../test/narrow-estate.ts';
+import { createGenerator } from './generator.ts';
+import type { PassParts } from './pass.ts';
+
+test('after a write to a collection or minion, the generator looks only at the minions that have it', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  await using estate = await openEstate();
+  await estate.write([
+    listEnvs([], 'absent'),
+    ...['eu', 'idle'].map((id) => place(id, undefined, 'absent')),
+    place('web', 'eu', 'absent'),
+    join('a.example', ['web'], 'absent'),
+    join('b.example', [], 'absent'),
+    create('idle', 'word', recipe()),
+  ]);
+  const snapshot = t.mock.method(estate.store, 'snapshot');
+  const generator = createGenerator(estate.store, {} as PassParts);
+  const lookedAtAfter = async (...mutations: Mutation[]) => {
+    if (mutations.length > 0) await estate.write(mutations);
+    generator.notice(mutations);
+    snapshot.mock.resetCalls();
+    t.mock.timers.tick(60_000);
+    while (await generator.isDue()) await generator.run({ signal: t.signal } as Round);
+    const scopes = snapshot.mock.calls.flatMap((call) => call.arguments[0].scopes);
+    return scopes.flatMap((scope) => /^minion_id:(.)/u.exec(scope)?.[1] ?? []).join();
+  };
+  const copy = (scope: string) => create(scope, 'copy', { '!ref': 'word' });
+  const own = copy('b.example');
+  assert.equal(await lookedAtAfter(), 'a,b');
+  assert.equal(await lookedAtAfter(copy('eu')), 'a');
+  assert.equal(await lookedAtAfter(own), 'b');
+  assert.equal(
+    await lookedAtAfter({ kind: 'pillar.delete', pid: own.record.pid, expectTick: undefined }),
+    'b',
+  );
+  assert.equal(await lookedAtAfter(create('idle', 'other', recipe())), '');
+  assert.equal(await lookedAtAfter(copy('base')), 'a,b');
+});
