@@ -1,6 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { LIMITS, minionEnv, minionTarget } from '@colonnade/contracts';
-import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import {
+  collectionTarget,
+  LIMITS,
+  minionEnv,
+  minionTarget,
+  type ResolvedTarget,
+  rootTarget,
+} from '@colonnade/contracts';
+import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { waitFor } from '../../support/wait-for.ts';
 import { type BenchStack, importRecords } from './bench-stack.ts';
@@ -11,6 +18,7 @@ const MINIONS_PER_ROLE = 12.5;
 const MINIONS_PER_SITE = 50;
 /** Keeps each import within what one MongoDB transaction can hold. */
 const IMPORTED_AT_ONCE = 10_000;
+const WRITTEN_AT_ONCE = 1000;
 const GENERATING_MS = 900_000;
 
 export type Shape = ReturnType<typeof shapeOf>;
@@ -46,20 +54,24 @@ export function settingsOf(revision: number) {
 }
 
 /**
- * Fills an installation with rules, secrets, references to pillars and grains, and generated passwords. The shared
- * pillars are imported, which also grows the audit log. The minions are written straight to the store, which is faster.
+ * Fills an installation with rules, secrets, references to pillars and grains, and generated passwords. Collections,
+ * secrets and outlines are imported, which also grows the audit log. The rest goes straight to the store, which is faster.
  */
 export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promise<void> {
   await bench.addMaster(MASTER);
-  const pillars = sharedPillars(shape);
-  const updates = pillars.flatMap((one) =>
-    'revision' in Object(one.value) ? { ...one, value: settingsOf(1) } : [],
-  );
-  for (const records of [collectionsOf(shape), pillars, updates])
+  for (const records of [collectionsOf(shape), secretsOf(shape)])
     for (let at = 0; at < records.length; at += IMPORTED_AT_ONCE)
       await importRecords(bench.api, records.slice(at, at + IMPORTED_AT_ONCE));
   await using store = await openFilled(bench.place);
-  await addMinions(store, shape);
+  const { owner = '' } = (await store.getCollection('prod')) ?? {};
+  await writeEach(store, 1, () => plainPillars(rootTarget, numbered('base', 31)));
+  await writeEach(store, shape.roles, (n) =>
+    plainPillars(collectionTarget(`role-${n}`, owner), [...numbered(`service${n}`, 8), 'base_1']),
+  );
+  await writeEach(store, shape.sites, (n) =>
+    plainPillars(collectionTarget(`site-${n}`, owner), ['base_2', 'dns', 'mirror']),
+  );
+  await writeEach(store, shape.minions, (n) => minionChanges(shape.minion(n)));
   // A new reference also makes pillar-api look for missing passwords.
   const outline = { site: { '!ref': 'colonnade:grains:site' } };
   await bench.api.call('POST', '/pillars', { tgt_type: 'root', name: 'location', outline });
@@ -74,7 +86,7 @@ function range(count: number): number[] {
 }
 
 function hasPassword(role: number): boolean {
-  return role % 4 === 1;
+  return role % 20 === 1;
 }
 
 function collectionsOf({ roles, sites }: Shape): object[] {
@@ -88,48 +100,52 @@ function collectionsOf({ roles, sites }: Shape): object[] {
   ];
 }
 
-function sharedPillars({ roles, sites }: Shape): Record<string, unknown>[] {
-  const scope = (target: object, plain: readonly string[], secret: readonly string[], outlines = {}) =>
-    [
-      ...plain.map((name) => ({ name, value: settingsOf(0) })),
-      ...secret.map((name) => ({ name, value: `the value of ${name}`, is_secret: true })),
-      ...Object.entries(outlines).map(([name, outline]) => ({ name, outline })),
-    ].map((pillar) => ({ kind: 'pillar', ...target, ...pillar }));
-  const numbered = (prefix: string, count: number) => range(count).map((n) => `${prefix}_${n}`);
-  const within = (id: string) => ({ tgt_type: 'collection', collection_id: id });
-  const ofRole = (n: number) =>
-    scope(within(`role-${n}`), [...numbered(`service${n}`, 8), 'base_1'], numbered(`vault${n}`, 2), {
-      [`app${n}`]: {
-        port: { '!ref': `service${n}_0:port` },
-        balancer: { '!text': `\${colonnade:grains:site}-lb` },
-        ...(hasPassword(n) && { password: { '!generate': { type: 'password', per: 'minion' } } }),
-      },
-    });
+function secretsOf({ roles, sites }: Shape): object[] {
+  const within = (id: string) => ({ kind: 'pillar', tgt_type: 'collection', collection_id: id });
+  const secret = (name: string) => ({ name, value: `the value of ${name}`, is_secret: true });
+  const outlineOf = (n: number) => ({
+    port: { '!ref': `service${n}_0:port` },
+    balancer: { '!text': `\${colonnade:grains:site}-lb` },
+    ...(hasPassword(n) && { password: { '!generate': { type: 'password', per: 'minion' } } }),
+  });
   return [
-    ...scope({ tgt_type: 'root' }, numbered('base', 31), numbered('vault', 8)),
-    ...range(roles).flatMap(ofRole),
-    ...range(sites).flatMap((n) => scope(within(`site-${n}`), ['base_2', 'dns', 'mirror'], ['site_vault'])),
+    ...numbered('vault', 8).map((name) => ({ kind: 'pillar', tgt_type: 'root', ...secret(name) })),
+    ...range(roles).map((n) => ({ ...within(`role-${n}`), ...secret(`vault${n}`) })),
+    ...range(roles).map((n) => ({ ...within(`role-${n}`), name: `app${n}`, outline: outlineOf(n) })),
+    ...range(sites).map((n) => ({ ...within(`site-${n}`), ...secret('site_vault') })),
   ];
 }
 
-async function addMinions(store: EstateStore, shape: Shape): Promise<void> {
-  const mutationsOf = (n: number): Mutation[] => {
-    const { id, facts, collections: byRule } = shape.minion(n);
-    const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
-    const own = { pid: randomUUID(), ...minionTarget(id, MASTER), name: 'network', isSecret: false };
-    return [
-      { kind: 'minion.put', expect: 'absent', record, byRule },
-      { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } },
-      { kind: 'pillar.create', record: { ...own, value: fromPlain(settingsOf(0)) } },
-    ];
-  };
-  for (let at = 0; at < shape.minions; at += LIMITS.importStageRows) {
+function numbered(prefix: string, count: number): string[] {
+  return range(count).map((n) => `${prefix}_${n}`);
+}
+
+function plainPillars(target: ResolvedTarget, names: readonly string[]): ImportChange[] {
+  const value = fromPlain(settingsOf(0));
+  return names.map((name) => ({
+    kind: 'pillar.create',
+    record: { pid: randomUUID(), ...target, name, value, isSecret: false },
+  }));
+}
+
+function minionChanges({ id, facts, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
+  const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
+  return [
+    { kind: 'minion.put', expect: 'absent', record, byRule },
+    { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } },
+    ...plainPillars(minionTarget(id, MASTER), ['network']),
+  ];
+}
+
+/** Writes the changes for each number below `count`, the way that an import does. */
+async function writeEach(store: EstateStore, count: number, changesOf: (n: number) => ImportChange[]) {
+  for (let at = 0; at < count; at += WRITTEN_AT_ONCE) {
     const id = randomUUID();
-    const numbers = range(Math.min(LIMITS.importStageRows, shape.minions - at));
-    const all = numbers.flatMap((n) => mutationsOf(at + n));
-    // A stage of only minions is written in bulk.
-    for (const some of Map.groupBy(all, ({ kind }) => kind).values())
-      await store.stageImport(id, some as Parameters<EstateStore['stageImport']>[1]);
-    await store.applyImport(id, { by: 'bench', atMs: Date.now(), events: [], changes: all.length });
+    const changes = range(Math.min(WRITTEN_AT_ONCE, count - at)).flatMap((n) => changesOf(at + n));
+    // MongoDB writes minions in bulk if nothing else is staged with them.
+    for (const some of Map.groupBy(changes, ({ kind }) => kind).values())
+      for (let from = 0; from < some.length; from += LIMITS.importStageRows)
+        await store.stageImport(id, some.slice(from, from + LIMITS.importStageRows));
+    await store.applyImport(id, { by: 'bench', atMs: Date.now(), events: [], changes: changes.length });
   }
 }

@@ -59,12 +59,14 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
     await ask(`POST /proposals/${id}/apply`);
   };
   await ask('PUT /review', { enabled: true });
-  await ask('PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, NEW);
-  let lifted: Promise<void> | undefined;
-  const liftProtection = () => {
-    lifted ??= ask('DELETE /protections/prod?propose=true', undefined, ANY).then(approveAndApply);
-    return lifted;
+  let isProtected = false;
+  const protect = async (isWanted: boolean) => {
+    if (isWanted === isProtected) return;
+    if (isWanted) await ask('PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, NEW);
+    else await ask('DELETE /protections/prod?propose=true', undefined, ANY).then(approveAndApply);
+    isProtected = isWanted;
   };
+  await protect(true);
 
   const register = async () => {
     const id = `new-${++revision}.example`;
@@ -96,30 +98,31 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
     { what: "a pillar's history", run: () => ask(`GET /pillars/${pids.base}/versions`) },
     { what: '`explain`', run: () => ask(`GET /explain?${ofMember}`) },
     { what: '`audit list --limit 50`', run: () => ask('GET /audit?limit=50') },
-    { what: '`export`', needs: 'every record', run: () => download('/export?format=json') },
-    { what: "`pull`, the server's part", needs: 'every record', run: () => download('/estate-files') },
-    {
-      what: 'proposing, approving and applying a write to `base`',
-      needs: 'every minion',
-      run: () => write(pids.base, {}, '?propose=true').then(approveAndApply),
-    },
-    // The protection would hold the rest.
-    {
-      what: '`health` after a write to `base`',
-      needs: 'every minion',
-      prepare: () => liftProtection().then(() => write(pids.base)),
-      run: health,
-    },
     {
       what: "a rule's preview",
       needs: 'every inventory',
       run: () => ask('POST /collections/role-2/rule/preview', { rule: rule() }),
     },
-    // This comes last, because a background job then checks all memberships twice.
+    // Only slow operations come after this one, because a background job then checks all memberships twice.
     {
       what: 'changing one rule',
       needs: 'every inventory',
+      prepare: () => protect(false),
       run: () => ask('PUT /collections/role-2/rule', rule(), ANY),
     },
+    {
+      what: '`health` after a write to `base`',
+      needs: 'every minion',
+      prepare: () => write(pids.base),
+      run: health,
+    },
+    {
+      what: 'proposing, approving and applying a write to `base`',
+      needs: 'every minion',
+      prepare: () => protect(true),
+      run: () => write(pids.base, {}, '?propose=true').then(approveAndApply),
+    },
+    { what: "`pull`, the server's part", needs: 'every record', run: () => download('/estate-files') },
+    { what: '`export`', needs: 'every record', run: () => download('/export?format=json') },
   ];
 }
