@@ -26,6 +26,7 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../../packages/contracts/src/events/service-events.ts';
+import { peerSubject } from '../../packages/contracts/src/health/fitness.ts';
 import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks/hooks.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
@@ -93,6 +94,8 @@ export function busPage(): string {
         code(grant ?? ''),
       ]),
     ),
+    '## Fitness',
+    `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${code(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
     '## Events',
     'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
     table(['type', 'subject', 'published by', 'fields of `data`'], events),

@@ -81,11 +81,12 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'estate.note-outcomes',
       'policies.accepted',
     ],
+    streams: ['see AUDIT'],
   },
   'crypto-kms': {
     asks: [],
     events: ['key.rotated'],
-    streams: ['read which tasks live', 'read the keys', 'write the keys'],
+    streams: ['read which tasks live', 'read the keys', 'write the keys', 'see AUDIT'],
   },
   'audit-sink': {
     asks: [],

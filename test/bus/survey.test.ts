@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
-import { connectBus, connectInspector, createUserNkey, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
-import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import {
+  connectBus,
+  connectInspector,
+  createUserNkey,
+  isNoResponders,
+  publicKeysOf,
+  renderNatsConfig,
+  route,
+} from '@colonnade/bus';
+import { ALL_PEERS, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
 import { natsForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -47,4 +56,35 @@ test('a survey still lists the processes when a stream cannot be read, and a sta
     assert.ok(storageFault);
     return true;
   });
+});
+
+test('a process that stands down leaves its queue group but is still listed, and then rejoins', async () => {
+  await using nats = await startWithout(/^ *"colonnade\.fitness\..*"\n/gmu);
+  await using api = await connectBus({ ...nats.login('pillar-api'), user: 'pillar-api' });
+  await using kms = await connectBus({ ...nats.login('crypto-kms'), user: 'crypto-kms' });
+  // The previous release's permissions refuse this channel, which must not harm the connection.
+  const id = randomUUID();
+  using _listening = kms.peers.listen(id, () => assert.fail('the channel is not permitted'));
+  kms.peers.send(ALL_PEERS, { id, host: 'a', role: '', asked_at_ms: 0 });
+  let [standsDown, change] = [false, new AbortController()];
+  const toggle = async () => {
+    const ended = change;
+    [standsDown, change] = [!standsDown, new AbortController()];
+    ended.abort();
+    await waitFor('the server to know', () => kms.ping().then(() => true));
+  };
+  const fitness = { standsDown: () => standsDown, nextChange: () => change.signal };
+  const hex = 'a'.repeat(64);
+  await using _served = await kms.serve(
+    { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },
+    [route(kmsMac, async () => ({ mac_hex: hex }))],
+  );
+  const ask = () => api.request(kmsMac, { sha256_hex: hex }, startCall(30_000));
+
+  assert.deepEqual(await ask(), { mac_hex: hex });
+  await toggle();
+  await assert.rejects(ask(), (error: Error) => isNoResponders(error.cause));
+  await waitFor('its ping', async () => (await api.listServices()).some(({ name }) => name === 'crypto-kms'));
+  await toggle();
+  assert.deepEqual(await ask(), { mac_hex: hex });
 });

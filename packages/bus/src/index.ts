@@ -1,4 +1,5 @@
 export { type Bus, connectBus } from './bus.ts';
+export { busChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';

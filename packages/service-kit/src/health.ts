@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Verdict } from './fitness/rule.ts';
 import { shareRun, within } from './scheduling.ts';
 import type { Logger, Metrics } from './telemetry.ts';
 
@@ -20,6 +21,9 @@ export type Health = {
   ready(): Promise<Readiness>;
   /** Permanently marks the service as not ready, because it is shutting down. */
   setDraining(): void;
+  /** A process that stands down is not ready, even after its checks have begun to pass again. */
+  setFitness(verdict: Verdict): void;
+  isUnfit(): boolean;
 };
 
 const CHECK_TIMEOUT_MS = 2000;
@@ -28,6 +32,7 @@ export function createHealth(): Health {
   const checks = new Map<string, () => Promise<void>>();
   const optional = new Set<string>();
   let draining = false;
+  let fitness: Verdict = { fault: undefined, standsDown: false };
   return {
     addCheck(name, check, options) {
       checks.set(
@@ -39,8 +44,18 @@ export function createHealth(): Health {
     setDraining: () => {
       draining = true;
     },
+    setFitness(verdict) {
+      fitness = verdict;
+    },
+    isUnfit: () => fitness.fault !== undefined,
     async ready() {
       const results = await Promise.all([...checks].map(([name, check]) => runCheck(name, check)));
+      if (fitness.standsDown)
+        results.push({
+          name: 'fitness',
+          ok: false,
+          reason: `left its work to other processes: ${fitness.fault}`,
+        });
       if (draining) results.push({ name: 'draining', ok: false, reason: 'the service is shutting down' });
       return { ok: results.every((r) => r.ok || optional.has(r.name)), checks: results };
     },
@@ -75,7 +90,8 @@ export function opsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[]
     body: JSON.stringify(body),
   });
   return [
-    { path: '/healthz', answer: () => json(200, { ok: true }) },
+    // Proxies read `unfit` here, because it costs nothing and, unlike `/readyz`, ignores brief faults.
+    { path: '/healthz', answer: () => json(200, { ok: true, ...(health.isUnfit() && { unfit: true }) }) },
     {
       path: '/readyz',
       answer: async () => {

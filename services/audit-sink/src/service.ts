@@ -11,6 +11,7 @@ import {
   type Logger,
   type Running,
 } from '@colonnade/service-kit';
+import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
@@ -57,7 +58,21 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
       certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
     }),
   );
-  started.use(await bus.serve({ ...SERVICE, readVitals, maxInFlight: LIMITS.auditSearches }, routes));
+  // Standing down moves only the searches, because a sink on another host writes another log.
+  const fitness = started.use(
+    startFitness({
+      service: SERVICE.name,
+      role: config.logCopy ? 'copy' : 'log',
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks: { nats: () => bus.ping() },
+      health,
+      logger,
+    }),
+  );
+  started.use(
+    await bus.serve({ ...SERVICE, readVitals, fitness, maxInFlight: LIMITS.auditSearches }, routes),
+  );
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
 

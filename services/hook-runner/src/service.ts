@@ -11,6 +11,7 @@ import {
   type Running,
   untilAborted,
 } from '@colonnade/service-kit';
+import { checkWritable, startFitness } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
@@ -60,11 +61,32 @@ export async function createHookRunner(
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
   const readVitals = withReadiness(health, createRunnerVitals(config));
-  const work = ({ store, lost, isHeld }: Lead) =>
-    runHooksOf(config, bus, { store, auditor, telemetry, env, readVitals, isHeld }, stopWith(stop, lost));
-  const readStandbyVitals = (canLead: boolean) => readVitals('standby', canLead);
+  let canLead = false;
+  const fitness = started.use(
+    startFitness({
+      service: 'hook-runner',
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks: { nats: () => bus.ping(), disk: () => checkWritable(config.stateDir) },
+      // Without the copy, a new leader would not know which hooks have already run.
+      canTakeOver: () => canLead && config.historyCopy,
+      health,
+      logger,
+    }),
+  );
+  const work = ({ store, lost, isHeld }: Lead, standDown: AbortSignal) =>
+    runHooksOf(
+      config,
+      bus,
+      { store, auditor, telemetry, env, readVitals, isHeld },
+      stopWith(stop, lost, standDown),
+    );
+  const readStandbyVitals = () => readVitals('standby', canLead);
+  const noteCanLead = (can: boolean): void => {
+    canLead = can;
+  };
   const leading = startJob(
-    leadJob({ config, bus, telemetry, readStandbyVitals, stopHooks: stop.hooks, work }),
+    leadJob({ config, bus, telemetry, fitness, readStandbyVitals, noteCanLead, stopHooks: stop.hooks, work }),
   );
   started.defer(async () => {
     taking.abort();
@@ -85,9 +107,12 @@ export async function createHookRunner(
 type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
-/** A process that loses leadership stops its hooks immediately, because the next leader may start its own. */
-function stopWith({ taking, hooks }: Stop, lost: AbortSignal): Stop {
-  return { taking: AbortSignal.any([taking, lost]), hooks: AbortSignal.any([hooks, lost]) };
+/**
+ * A process that loses leadership stops its hooks immediately, because the next leader may start its own. One that
+ * stands down keeps the lease until they have finished.
+ */
+function stopWith({ taking, hooks }: Stop, lost: AbortSignal, standDown: AbortSignal): Stop {
+  return { taking: AbortSignal.any([taking, lost, standDown]), hooks: AbortSignal.any([hooks, lost]) };
 }
 
 /** Does the leader's work until the process is told to stop or loses leadership. */

@@ -45,6 +45,14 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
   };
 }
 
+/** Returns a store that neither grants nor renews this process's leases while `declines` is true. */
+export function declineLeases(store: EstateStore, declines: () => boolean): EstateStore {
+  return {
+    ...store,
+    acquireLease: async (...terms) => (declines() ? undefined : store.acquireLease(...terms)),
+  };
+}
+
 export type JobParts = {
   config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs'>;
   store: EstateStore;

@@ -1,5 +1,5 @@
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, type ServedService } from '@colonnade/bus';
+import { type Bus, busChecks, connectService, type ServedService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
 import { placeOf } from '@colonnade/estate-store/settings';
@@ -12,6 +12,7 @@ import {
   opsRoutes,
   type Running,
 } from '@colonnade/service-kit';
+import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { withReadiness } from '@colonnade/service-kit/vitals';
@@ -46,7 +47,7 @@ import { createIdempotency } from './http/idempotency.ts';
 import { registerFirstAdmin, registerNewAdmin } from './identity/bootstrap-token.ts';
 import { discoveryRoutes } from './identity/discovery.ts';
 import { recordRetired, retireBootstrapTokens } from './identity/retired-token.ts';
-import { leasesOf, pillarApiJobs } from './jobs.ts';
+import { declineLeases, leasesOf, pillarApiJobs } from './jobs.ts';
 import { createKms } from './kms/kms.ts';
 import { createLifecycle } from './minions/lifecycle.ts';
 import { listTouchedRoute } from './minions/list-touched.ts';
@@ -112,8 +113,23 @@ export async function createPillarApi(
   const rates = createRateLimiter({ perMinute: config.requestsPerMinute, burst: config.requestsBurst });
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
 
-  const leases = leasesOf(store, config);
-  const relay = createRelay({ store, bus, events, lease: leases.relay });
+  const fitness = stack.use(
+    startFitness({
+      service: SERVICE.name,
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks: { store: () => store.ping(), ...busChecks(bus) },
+      canTakeOver: () => served !== undefined,
+      health,
+      logger,
+    }),
+  );
+  // Without NATS, a process cannot hear of a fit sibling, but it has no use for a lease either.
+  const jobStore = declineLeases(
+    store,
+    () => fitness.standsDown() || (fitness.isUnfit() && !bus.isConnected()),
+  );
+  const relay = createRelay({ store, bus, events, lease: leasesOf(jobStore, config).relay });
   const taskStates = createTaskStates({ store, bus, onFault: events.taskStatesFailed });
   const changes = createChanges(store);
   const retention = createRetention(
@@ -126,7 +142,7 @@ export async function createPillarApi(
       store,
       auditor,
       events,
-      lease: leases.retention,
+      lease: leasesOf(store, config).retention,
       // Only log a failure, because MongoDB's role may predate the right to remove proposals.
       removeProposals: (beforeMs, signal): Promise<void> =>
         removeEnded(estate, beforeMs, signal).catch((error) => events.jobFailed('trimHistory', error)),
@@ -222,7 +238,7 @@ export async function createPillarApi(
     startJobs(
       pillarApiJobs({
         config,
-        store,
+        store: jobStore,
         estate,
         memberships,
         relay,
@@ -257,7 +273,9 @@ export async function createPillarApi(
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
-  served = stack.use(await bus.serve({ ...SERVICE, readVitals, onHandled: events.busHandled }, busRoutes));
+  served = stack.use(
+    await bus.serve({ ...SERVICE, readVitals, fitness, onHandled: events.busHandled }, busRoutes),
+  );
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const idempotency = createIdempotency(store, kms);
   const publicUrl = signInSetup.signInSettings?.url;

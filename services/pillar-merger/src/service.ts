@@ -1,5 +1,5 @@
 import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, route } from '@colonnade/bus';
+import { type Bus, busChecks, connectService, route } from '@colonnade/bus';
 import {
   estateGenerate,
   estateNoteOutcomes,
@@ -23,6 +23,7 @@ import {
   type Logger,
   type Running,
 } from '@colonnade/service-kit';
+import { type Fitness, startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
@@ -103,16 +104,28 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const vitals = createMergerVitals(config, readChannels);
   const answering = createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
+  const standsDown = (): boolean => fitness.standsDown();
   const bridge = work.use(
-    openBridge(config, answering, { reader, telemetry, outcomes, vitals, wakeSession }),
+    openBridge(config, answering, { reader, telemetry, outcomes, vitals, wakeSession, standsDown }),
   );
-  const saltBox = listenToSaltBox(config, answering, { telemetry, outcomes }, work);
+  const fitness = work.use(
+    startFitness({
+      service: 'pillar-merger',
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks: { store: () => reader.ping(), redis: bridge.ping, ...busChecks(bus) },
+      witness: bridge.witness,
+      health,
+      logger,
+    }),
+  );
+  const saltBox = listenToSaltBox(config, answering, { telemetry, outcomes, standsDown }, work);
   const jobParts = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
   const jobs = work.use(startJobs(mergerJobs(jobParts), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   const readVitals = withReadiness(health, vitals.read);
-  work.use(await serveBus(config, { bus, estate, telemetry, readVitals }, bridge));
+  work.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -143,9 +156,10 @@ type BridgeParts = {
   outcomes: Outcomes;
   vitals: MergerVitals;
   wakeSession(): void;
+  standsDown(): boolean;
 };
 
-type MergeParts = Omit<BridgeParts, 'reader' | 'outcomes' | 'wakeSession'>;
+type MergeParts = Omit<BridgeParts, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
 
 function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   const mergeDeps = createMergeDeps(config, parts);
@@ -165,7 +179,7 @@ function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
 function listenToSaltBox(
   config: MergerConfig,
   answering: Answering,
-  { telemetry, outcomes }: Pick<BridgeParts, 'telemetry' | 'outcomes'>,
+  { telemetry, outcomes, standsDown }: Pick<BridgeParts, 'telemetry' | 'outcomes' | 'standsDown'>,
   work: AsyncDisposableStack,
 ) {
   const { saltBoxRedisUrl: url, saltBoxTokensDir: tokensDir } = config;
@@ -177,6 +191,7 @@ function listenToSaltBox(
       ...answering,
       redis: { url, user, password: password?.reveal(), caFile, serverName: config.saltBoxRedisServerName },
       tokensDir,
+      standsDown,
       concurrency: config.concurrency,
       claimIdleMs: config.claimIdleMs,
       wake: (): void => jobs.subscribe.wake(),
@@ -207,7 +222,8 @@ function openBridge(
     outcomes,
     vitals,
     wakeSession,
-  }: Pick<BridgeParts, 'reader' | 'outcomes' | 'telemetry' | 'vitals' | 'wakeSession'>,
+    standsDown,
+  }: Omit<BridgeParts, 'bus' | 'auditor' | 'estate' | 'refusals'>,
 ): Bridge {
   return createBridge({
     redis: redisOf(config),
@@ -226,6 +242,7 @@ function openBridge(
       onKey: vitals.noteKey,
     }),
     wakeSession,
+    standsDown,
     events: notingBridge(telemetry, outcomes),
   });
 }
@@ -254,7 +271,11 @@ function serveBus(
     estate,
     telemetry,
     readVitals,
-  }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry'> & { readVitals(): Promise<OwnVitals> },
+    fitness,
+  }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry'> & {
+    readVitals(): Promise<OwnVitals>;
+    fitness: Fitness;
+  },
   bridge: Pick<Bridge, 'addRefresh'>,
 ) {
   const deps = { estate, policy: config.pillarenvPolicy };
@@ -266,6 +287,7 @@ function serveBus(
       version: '0.4.0',
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
       readVitals,
+      fitness,
       onHandled: telemetry.handled,
     },
     [

@@ -2,23 +2,31 @@
 // keeps one job per IngressTLS, which the Kubernetes watches in kube/ wake up.
 import { toColonnadeError } from '@colonnade/contracts';
 import { JITTER } from '@colonnade/service-kit/backoff';
+import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Leadership } from './kube/lease.ts';
 import type { LateBus } from './record/late-bus.ts';
 import type { Spool } from './record/spool.ts';
 import type { Telemetry } from './telemetry.ts';
 
-type Parts = { leadership: Leadership; leaseMs: number; bus: LateBus; spool: Spool; telemetry: Telemetry };
+type Parts = {
+  leadership: Leadership;
+  fitness: Fitness;
+  leaseMs: number;
+  bus: LateBus;
+  spool: Spool;
+  telemetry: Telemetry;
+};
 
 /** How long the spool may keep publishing during shutdown. Anything left stays on disk. */
 const FLUSH_MS = 2000;
 
-export function rotatorJobs({ leadership, leaseMs, bus, spool, telemetry }: Parts) {
+export function rotatorJobs({ leadership, fitness, leaseMs, bus, spool, telemetry }: Parts) {
   return {
     // Renews the Kubernetes Lease `tls-rotator`. Only the Lease holder changes the cluster.
     renewLease: {
       everyMs: leaseMs / 4,
-      run: leadership.renew,
+      run: () => (fitness.standsDown() ? leadership.lapse() : leadership.renew()),
       finish: leadership.release,
       logFailure: (error) => telemetry.leaseFailed(toColonnadeError(error)),
     },

@@ -9,6 +9,7 @@ import {
   type Metrics,
   type Running,
 } from '@colonnade/service-kit';
+import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import type { TlsRotatorConfig } from './config.ts';
@@ -64,8 +65,23 @@ export async function createTlsRotator(
   };
   let controller: Controller | undefined;
   const leadership = leadershipOf(config, client, telemetry, () => controller?.kick());
+  const checkWatches = (): void => {
+    if (controller?.isSynced() !== true)
+      throw new Error('tls-rotator has not yet loaded its resources from the API server');
+  };
+  const checks = { watches: checkWatches };
+  const fitness = started.use(
+    startFitness({
+      service: SERVICE.name,
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks,
+      health,
+      logger,
+    }),
+  );
   const jobs = started.use(
-    startJobs(rotatorJobs({ leadership, leaseMs: config.leaseMs, bus, spool, telemetry }), metrics),
+    startJobs(rotatorJobs({ leadership, fitness, leaseMs: config.leaseMs, bus, spool, telemetry }), metrics),
   );
   const isLeader = () => leadership.isLeader();
   const { namespace, nodePollMs, resyncMs } = config;
@@ -99,11 +115,8 @@ export async function createTlsRotator(
   const { watches } = controller;
   const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => leadership.holder() });
   const readVitals = withReadiness(health, async () => ({ expiry_stages: telemetry.listExpiryStages() }));
-  started.use(bus.serve({ ...SERVICE, readVitals, onHandled: telemetry.handled }, routes));
-  health.addCheck('watches', () => {
-    if (!controller.isSynced())
-      throw new Error('tls-rotator has not yet loaded its resources from the API server');
-  });
+  started.use(bus.serve({ ...SERVICE, readVitals, fitness, onHandled: telemetry.handled }, routes));
+  health.addCheck('watches', checkWatches);
   started.defer(() => health.setDraining());
   const running = started.move();
   return { url: ops.url, announce: { url: ops.url }, [Symbol.asyncDispose]: () => running.disposeAsync() };

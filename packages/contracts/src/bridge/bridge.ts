@@ -9,6 +9,8 @@ import { zPillarenvRequest } from '../pillars/merger.ts';
 export const BRIDGE_EVENT = 'master_get_pillar_data';
 export const BRIDGE_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
+/** Holds the name of a merger that has recently passed its checks. */
+export const BRIDGE_FIT_KEY = 'colonnade:bridge:fit';
 export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';

@@ -22,6 +22,7 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../events/service-events.ts';
+import { peerSubject } from '../health/fitness.ts';
 import { estateNoteOutcomes, estateNoteVerdicts } from '../health/minion-states.ts';
 import { VITALS_SUBJECT } from '../health/vitals.ts';
 import {
@@ -194,9 +195,10 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     ...[TASK_STATES_SUBJECTS, readEntries(TASK_STATES_STREAM)],
     ...[`${SHARED_FILES_PREFIX}.>`, `$JS.API.STREAM.MSG.GET.${SHARED_FILES_STREAM}`],
   ],
-  'pillar-merger': [auditSubject('pillar-merger')],
+  // Mergers and crypto-kms ask for the audit stream's size to check that they can reach its leader.
+  'pillar-merger': [auditSubject('pillar-merger'), infoOf(AUDIT_STREAM)],
   'crypto-kms': [
-    ...[auditSubject('crypto-kms'), readEntries(TASK_STATES_STREAM)],
+    ...[auditSubject('crypto-kms'), infoOf(AUDIT_STREAM), readEntries(TASK_STATES_STREAM)],
     ...KEY_EVENT_TYPES.map(eventSubject),
     ...[KMS_SNAPSHOT_SUBJECT, KMS_BARRIER_SUBJECT, readEntries(KMS_STATE_STREAM), `${KMS_USED_PREFIX}.*`],
   ],
@@ -247,9 +249,20 @@ export function busRights(user: BusUser): BusRights {
   const answers = ENDPOINTS.filter((e) => e.server === user).map((e) => `${e.subject} ${user}`);
   const replies = replyPrefixes(user).map((prefix) => `${prefix}>`);
   const consumes = POSSIBLE_CONSUMERS.filter((c) => c.user === user).flatMap(readerRights);
+  const isService = SERVICES.has(user);
   return {
-    publish: [...asks, ...replies, ...OWN_PUBLISH[user], ...consumes],
-    subscribe: [`${inboxPrefix(user)}.>`, ...answers, ...(SERVICES.has(user) ? ['$SRV.>'] : [])],
+    publish: [
+      ...asks,
+      ...replies,
+      ...OWN_PUBLISH[user],
+      ...consumes,
+      ...(isService ? [peerSubject(user, '*')] : []),
+    ],
+    subscribe: [
+      `${inboxPrefix(user)}.>`,
+      ...answers,
+      ...(isService ? ['$SRV.>', peerSubject('*', '*')] : []),
+    ],
   };
 }
 

@@ -16,7 +16,7 @@ const SILENT_PEER = '15s';
 
 /**
  * HAProxy terminates TLS for the local pillar-api, and falls back to the other hosts if that one is down or not
- * installed.
+ * installed. It also avoids a pillar-api that calls itself unfit, unless all of them do.
  */
 export function proxyFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
@@ -37,6 +37,13 @@ export function proxyFiles(site: Installation, host: string): Files {
       const lookUp = isIP(other) ? '' : ' init-addr libc,none';
       return `  server ${other} ${other}:${site.ports.proxyPeers} backup tcp-ut ${SILENT_PEER} ${mutual} verifyhost ${PEER}${lookUp}\n`;
     });
+  const balance = (checks: string) => `  option forwardfor
+  option httpchk GET /healthz
+  option redispatch 1
+  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless METH_GET
+  default-server check ${checks} rise 1 observe layer4 error-limit 1 on-error mark-down
+${hasApi ? local : '  option allbackups\n'}${peers.join('')}`;
   return {
     ...certificates,
     'tls.pem': certificates['tls.crt'] + key,
@@ -56,16 +63,17 @@ defaults
   srvtcpka-idle 2s
   srvtcpka-intvl 2s
   srvtcpka-cnt 3
-listen api
+frontend clients
   bind :${site.ports.proxy} ${tls}
-  option forwardfor
   http-request set-header X-Forwarded-Proto https
-  option httpchk GET /healthz
-  option redispatch 1
-  retry-on conn-failure empty-response
-  http-request disable-l7-retry unless METH_GET
-  default-server check inter 1s fall 2 rise 1 observe layer4 error-limit 1 on-error mark-down
-${hasApi ? local : '  option allbackups\n'}${peers.join('')}listen peers
+  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
+  use_backend unfit if { nbsrv(api) eq 0 }
+  default_backend api
+backend api
+  http-check expect status 200-399
+  http-check expect ! string unfit
+${balance('inter 1s fall 2')}backend unfit
+${balance('inter 10s downinter 1s fall 1')}listen peers
   bind :${site.ports.proxyPeers} ${mutual}
   retries 0
 ${local}`,

@@ -30,6 +30,8 @@ export type Copy = AsyncDisposable & {
   flush(): Promise<void>;
   /** The space available for accepted policies. */
   policyBytes(): number;
+  /** Makes the release invite a standby to take over at once, instead of waiting for this runner to restart. */
+  handOver(): void;
 };
 
 type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
@@ -87,15 +89,23 @@ export function startCopy(
     },
     telemetry,
   );
+  let isHandedOver = false;
+  const sendRest = async () => {
+    while (lease.isHeld() && (await sendChanges()) === 'more');
+  };
   const release = async () => {
     await jobs.sendChanges.stop();
-    while (lease.isHeld() && (await sendChanges()) === 'more');
-    lease.amend({ is_released: true });
+    // A full disk keeps rows from being marked as sent. The standby treats any that are missing as it would after a crash.
+    await (isHandedOver ? sendRest().catch(telemetry.copyFailed) : sendRest());
+    lease.amend(isHandedOver ? { is_handed_over: true } : { is_released: true });
     if (lease.isHeld()) await lease.renewIfDue();
   };
   return {
     flush,
     policyBytes: space.policyBytes,
+    handOver() {
+      isHandedOver = true;
+    },
     async [Symbol.asyncDispose]() {
       void jobs.readLimit.stop();
       // If the lease cannot be released, it simply expires.

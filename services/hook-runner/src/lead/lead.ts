@@ -11,12 +11,15 @@ import {
   fileIdentity,
   type Hold,
   pause,
+  untilAborted,
   watchHold,
 } from '@colonnade/service-kit';
+import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { HookRunnerConfig } from '../config.ts';
 import { endGroup, processBirth } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
+import type { Copy } from './copy.ts';
 import { type HeldLease, LAST_GRACE_MS } from './lease.ts';
 import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { standBy } from './stand-by.ts';
@@ -39,23 +42,30 @@ export type LeadParts = {
   config: HookRunnerConfig;
   bus: Bus;
   telemetry: Telemetry;
-  readStandbyVitals(canLead: boolean): Promise<OwnVitals>;
+  fitness: Pick<Fitness, 'standsDown' | 'nextChange'>;
+  readStandbyVitals(): Promise<OwnVitals>;
+  /** Reports whether this runner leads or could take over now. */
+  noteCanLead(canLead: boolean): void;
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
-  work(lead: Lead): Promise<void>;
+  work(lead: Lead, standDown: AbortSignal): Promise<void>;
 };
 
 /**
  * Waits until this process is the leader, and then does the work. Within one state folder, leadership is an OS file
  * lock plus a fence number that every store write checks. Across state folders, it is a lease in HOOK_HISTORY.
  */
-export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<void> {
-  const { config, bus, telemetry } = parts;
+export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise<void> {
+  const { config, bus, telemetry, fitness, noteCanLead } = parts;
   const lockFile = path.join(config.stateDir, 'leader.lock');
-  mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
-  let canLead = config.failover !== 'standby';
+  const change = fitness.nextChange();
+  const signal = AbortSignal.any([stopping, change]);
   using waiting = new DisposableStack();
-  waiting.use(bus.serveVitals('hook-runner', () => parts.readStandbyVitals(canLead)));
+  waiting.use(bus.serveVitals('hook-runner', parts.readStandbyVitals));
+  if (fitness.standsDown()) return await untilAborted(signal);
+  mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
+  noteCanLead(config.failover !== 'standby');
+  using _able = { [Symbol.dispose]: () => noteCanLead(false) };
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
@@ -65,14 +75,15 @@ export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<v
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
   await endOrphans(store, config.graceMs, telemetry);
   await using held = new AsyncDisposableStack();
+  let copy: Copy | undefined;
   if (config.historyCopy) {
-    const onLook = (can: boolean) => {
-      canLead = can;
-    };
-    const claim = await standBy({ ...parts, store, lock: nameLock(lockFile), onLook }, stopWaiting);
+    const claim = await standBy(
+      { ...parts, store, lock: nameLock(lockFile), onLook: noteCanLead },
+      stopWaiting,
+    );
     if (claim === undefined) return;
     lease = held.use(claim.lease);
-    held.use(await takeOver({ ...parts, store }, claim, parts.stopHooks));
+    copy = held.use(await takeOver({ ...parts, store }, claim, parts.stopHooks));
     held.use(endHooksWith(lease, lead, telemetry));
     await sharePolicies({ ...parts, store }, claim);
   } else {
@@ -80,10 +91,12 @@ export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<v
     if (stopWaiting.aborted) return;
   }
   waiting.dispose();
+  noteCanLead(true);
   telemetry.leads(lockFile);
   using _shown = { [Symbol.dispose]: telemetry.leadEnded };
   using _told = addAbortListener(lead.lost, () => telemetry.leadLost(lockFile, lease?.lost.aborted === true));
-  await parts.work(lead);
+  await parts.work(lead, change);
+  if (change.aborted) copy?.handOver();
 }
 
 /**

@@ -97,6 +97,7 @@ function createPoll(parts: StandbyParts): () => Promise<Claim | NextRound> {
     const isFree =
       seen === undefined ||
       seen.lock === lock ||
+      seen.is_handed_over === true ||
       (seen.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
     const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LOOK_EVERY_MS;
     if (!mayLead || !(isFree || isExpired)) {

@@ -1,3 +1,4 @@
+import type { Witness } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 import type { Answering } from '../answering.ts';
 import { createMergerName } from '../merger-name.ts';
@@ -11,6 +12,7 @@ import { createRedis, fromRedisError, isUnknownFunction, type RedisAddress } fro
 import { createReplyStore } from './replies.ts';
 import { createSession, type Session, type SessionEvents } from './session.ts';
 import { createStreamFaultRecorder, createStreams } from './streams.ts';
+import { createWitness } from './witness.ts';
 
 type BridgeOptions = Answering & {
   redis: RedisAddress;
@@ -23,6 +25,8 @@ type BridgeOptions = Answering & {
   openSeal: HandleDeps['openSeal'];
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
+  /** While this is true, the bridge finishes its requests but takes no new ones. */
+  standsDown(): boolean;
   events: SessionEvents & {
     outcome(outcome: EntryOutcome): void;
     claimed(entry: Entry): void;
@@ -43,6 +47,9 @@ export type Bridge = AsyncDisposable & {
   drain(): Promise<void>;
   /** Throws if the bridge is not working or has fallen behind. */
   check(): Promise<void>;
+  /** Throws if Redis cannot be used. */
+  ping(): Promise<void>;
+  witness: Witness;
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.
@@ -53,7 +60,7 @@ export type Bridge = AsyncDisposable & {
 
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
 export function createBridge(options: BridgeOptions): Bridge {
-  const { budget, events, listMasters } = options;
+  const { budget, events, listMasters, standsDown } = options;
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
   const recordStreamFault = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
@@ -77,12 +84,19 @@ export function createBridge(options: BridgeOptions): Bridge {
 
   const shared = { consumer, session, streams, inFlight };
   const onEntry = (entry: Entry) => backlog.noteAge(session.nowMs() - startOf(entry.id));
-  const readLoop = startReadLoop({ ...shared, reader, budget, onEntry, onFault: events.redisFault });
+  const readLoop = startReadLoop({
+    ...shared,
+    reader,
+    budget,
+    standsDown,
+    onEntry,
+    onFault: events.redisFault,
+  });
   const recovery = {
     ...shared,
     commands,
     claimIdleMs: options.claimIdleMs,
-    isDraining: () => draining,
+    isDraining: () => draining || standsDown(),
     onClaimed: events.claimed,
   };
 
@@ -100,6 +114,11 @@ export function createBridge(options: BridgeOptions): Bridge {
       // The checks above use the last known state. Only a ping detects a hung Redis.
       await commands.ping();
     },
+    async ping() {
+      if (session.fault !== undefined) throw new Error(session.fault);
+      await commands.ping();
+    },
+    witness: createWitness(commands, consumer),
     refreshMasters: () => session.refreshMasters(),
     addRefresh: (refresh) => addRefresh(commands, refresh),
     async drain() {

@@ -34,6 +34,7 @@ test('with many masters, reads stay large, one master leaves room for the others
     streams: { masters: MASTERS } as never,
     inFlight,
     budget: { whenNobodyWaits: async () => {} },
+    standsDown: () => false,
     onEntry() {},
     onFault: assert.ifError,
   });

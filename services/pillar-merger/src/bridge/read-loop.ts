@@ -16,6 +16,7 @@ type ReadLoopOptions = {
   streams: Streams;
   inFlight: InFlight;
   budget: Pick<ByteBudget, 'whenNobodyWaits'>;
+  standsDown(): boolean;
   /** Called for every entry before it is handled. */
   onEntry: (entry: Entry) => void;
   onFault: (error: Error) => void;
@@ -75,7 +76,7 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { reader, session, streams } = options;
   try {
     const mayRead = session.fault === undefined && reader.status === 'ready' && streams.masters.length > 0;
-    if (mayRead) return await readFair(options);
+    if (mayRead && !options.standsDown()) return await readFair(options);
     await delay(PAUSE_MS);
   } catch (thrown) {
     if (isNoGroup(thrown)) session.invalidate();

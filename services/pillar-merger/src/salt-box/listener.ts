@@ -19,6 +19,8 @@ type ListenerOptions = Answering & {
   claimIdleMs: number;
   /** Wakes the job that calls `beat`. */
   wake(): void;
+  /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
+  standsDown(): boolean;
   events: SubscriptionEvents & {
     dropped(why: Dropped, facts: { master?: string; reason?: string }): void;
     takenOver(request: Pick<Request, 'master'>): void;
@@ -62,6 +64,7 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
   const open = new Map<string, Promise<void>>();
 
   subscriber.on('messageBuffer', (_channel: Buffer, bytes: Buffer) => {
+    if (options.standsDown()) return;
     if (open.size >= LIMITS.saltBoxOpenRequests) return events.dropped('overloaded', {});
     const request = readRequest(bytes, options);
     if (request === undefined || open.has(request.replyTo)) return;

@@ -7,6 +7,8 @@ export type Leadership = {
    * @throws any error from the API server
    */
   renew(): Promise<void>;
+  /** Call this instead of `renew` to let the Lease expire, which gives a pass in progress time to stop. */
+  lapse(): void;
   /** Releases the Lease so that the next process does not have to wait. Never rejects. */
   release(): Promise<void>;
   /**
@@ -109,6 +111,7 @@ export function createLeadership(client: KubeClient, options: LeaseOptions): Lea
         reportChange();
       }
     },
+    lapse: reportChange,
     async release() {
       if (performance.now() >= leaderUntilMs) return;
       leaderUntilMs = 0;

@@ -6,7 +6,7 @@ import {
   type ServedService,
   type ServiceDescription,
 } from '@colonnade/bus';
-import { ColonnadeError, startCall } from '@colonnade/contracts';
+import { ColonnadeError, type PeerChannel, startCall } from '@colonnade/contracts';
 import type { Logger } from '@colonnade/service-kit';
 import type { Flows } from '@colonnade/service-kit/flow';
 import type { SpoolItem } from './spool.ts';
@@ -22,6 +22,8 @@ export type LateBus = AsyncDisposable & {
   /** Registers the routes to serve until the result is disposed. Call it once, before `connect`. */
   serve(service: ServiceDescription, routes: readonly Route[]): AsyncDisposable;
   isConnected(): boolean;
+  /** Call `listen` once, before `connect`. */
+  peers: PeerChannel;
 };
 
 const PUBLISH_BUDGET_MS = 5000;
@@ -31,10 +33,20 @@ export function createLateBus(config: BusConfig, logger: Logger, flows?: Flows):
   let bus: Bus | undefined;
   let wanted: [ServiceDescription, readonly Route[]] | undefined;
   let serving: Promise<ServedService> | undefined;
+  let listener: Parameters<PeerChannel['listen']> | undefined;
+  let listening: Disposable | undefined;
   return {
+    peers: {
+      send: (recipient, message) => bus?.peers.send(recipient, message),
+      listen(...given) {
+        listener = given;
+        return { [Symbol.dispose]: () => listening?.[Symbol.dispose]() };
+      },
+    },
     isConnected: () => bus?.isConnected() === true,
     async connect() {
       bus ??= await connectService('tls-rotator', config, logger, flows);
+      listening ??= listener && bus.peers.listen(...listener);
       serving = wanted && bus.serve(...wanted);
       await serving;
     },

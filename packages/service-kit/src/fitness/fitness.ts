@@ -1,0 +1,122 @@
+import { setMaxListeners } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { PeerChannel } from '@colonnade/contracts';
+import { createHealth, type Health } from '../health.ts';
+import { type NextRound, startJob } from '../jobs/job.ts';
+import type { Logger } from '../telemetry.ts';
+import { ASK_EVERY_MS, joinPeers } from './peers.ts';
+import { createRule, type Verdict } from './rule.ts';
+
+export type FitnessOptions = {
+  service: string;
+  /** Set it if only some of the service's processes can replace this one. */
+  role?: string;
+  hostName: string | undefined;
+  channel: PeerChannel;
+  /**
+   * Checks, which fail by throwing, of things that a sibling might still have. Leave out backlogs, because moving the
+   * work would only overload the others. The clock is always checked.
+   */
+  checks: Readonly<Record<string, () => unknown>>;
+  /** Whether this process could take a sibling's work right now, provided that its checks pass. */
+  canTakeOver?(): boolean;
+  witness?: Witness;
+  health: Pick<Health, 'setFitness'>;
+  logger: Pick<Logger, 'info' | 'warn'>;
+};
+
+/** A second place to learn of a fit sibling, for a service that would keep taking work without NATS. */
+export type Witness = { vouch(): Promise<void>; hasFitSibling(): Promise<boolean> };
+
+export type Fitness = AsyncDisposable & {
+  /** While this is true, the process must take no new work. */
+  standsDown(): boolean;
+  /** Whether a fault has persisted, even if no sibling is known to be better off. */
+  isUnfit(): boolean;
+  /** Returns a signal that aborts as soon as `standsDown()` changes. */
+  nextChange(): AbortSignal;
+};
+
+const LOOK_EVERY_MS = 3000;
+const LOOK_AGAIN_MS = 1000;
+const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+
+/** Decides when this process leaves its work to its siblings. A process without siblings runs no checks. */
+export function startFitness(options: FitnessOptions): Fitness {
+  const { service, role = '', channel, witness, health, logger, canTakeOver = () => true } = options;
+  const judge = createRule();
+  let verdict: Verdict = { fault: undefined, standsDown: false };
+  let isPassing = false;
+  let change = createChange();
+  const isWell = () => isPassing && verdict.fault === undefined;
+  const peers = joinPeers({
+    channel,
+    service,
+    role,
+    host: options.hostName ?? nameMachine(),
+    isFit: () => isWell() && canTakeOver(),
+    onNews: () => job.wake(),
+  });
+  const own = createHealth();
+  for (const [name, check] of Object.entries(options.checks))
+    own.addCheck(name, async () => void (await check()));
+
+  const findFault = async (): Promise<string | undefined> => {
+    const failed = (await own.ready()).checks.find(({ ok }) => !ok);
+    return peers.clockFault() ?? (failed && `${failed.name}: ${failed.reason}`);
+  };
+  const adopt = (next: Verdict): void => {
+    const hasChanged = next.standsDown !== verdict.standsDown;
+    verdict = next;
+    health.setFitness(next);
+    if (!hasChanged) return;
+    if (next.standsDown) logger.warn({ reason: next.fault }, 'leaving the work to other processes');
+    else if (next.fault === undefined) logger.info({}, 'taking work again');
+    else
+      logger.warn({ reason: next.fault }, 'taking work again, because no other process is known to be fit');
+    const ended = change;
+    change = createChange();
+    ended.abort();
+  };
+  const look = async (): Promise<NextRound> => {
+    if (!peers.hasMetSibling()) {
+      peers.ask();
+      return { pauseMs: ASK_EVERY_MS };
+    }
+    if (!isWell() || peers.isDue()) peers.ask();
+    const fault = await findFault();
+    isPassing = fault === undefined;
+    const hasFitPeer = !isWell() && (peers.hasFitSibling() || (await witness?.hasFitSibling()) === true);
+    adopt(judge({ atMs: performance.now(), fault, hasFitPeer }));
+    if (!isWell()) return { pauseMs: LOOK_AGAIN_MS };
+    await witness?.vouch();
+  };
+  const job = startJob({
+    everyMs: LOOK_EVERY_MS,
+    run: look,
+    logFailure: (err) => logger.warn({ err }, 'cannot check whether this process is fit to work'),
+  });
+
+  return {
+    standsDown: () => verdict.standsDown,
+    isUnfit: () => verdict.fault !== undefined,
+    nextChange: () => change.signal,
+    async [Symbol.asyncDispose]() {
+      peers[Symbol.dispose]();
+      await job.stop();
+    },
+  };
+}
+
+/** Each endpoint listens for the change, so Node.js must not warn of a leak. */
+function createChange(): AbortController {
+  const change = new AbortController();
+  setMaxListeners(0, change.signal);
+  return change;
+}
+
+/** The containers on one machine have their own host names, but share the kernel's clock and boot ID. */
+function nameMachine(): string {
+  return existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : hostname();
+}

@@ -1,0 +1,88 @@
+import { randomUUID } from 'node:crypto';
+import { ALL_PEERS, type PeerChannel, type PeerMessage } from '@colonnade/contracts';
+import { type ClockReading, judgeClock } from './clocks.ts';
+
+export type PeerOptions = {
+  channel: PeerChannel;
+  service: string;
+  role: string;
+  host: string;
+  isFit(): boolean;
+  /** Called when the first sibling or a new host appears. */
+  onNews(): void;
+};
+
+/** The processes of all services. A sibling is one that could do this process's work. */
+export type Peers = Disposable & {
+  /** Sends a question. The answers count as they arrive. */
+  ask(): void;
+  /** Whether there are news or enough time has passed to ask, even though nothing is wrong. */
+  isDue(): boolean;
+  /** Stays true, because a process that loses NATS no longer hears its siblings. */
+  hasMetSibling(): boolean;
+  hasFitSibling(): boolean;
+  clockFault(): string | undefined;
+};
+
+export const ASK_EVERY_MS = 30_000;
+/** A host keeps its vote through one missed question. */
+const READING_MS = 2.5 * ASK_EVERY_MS;
+/** An answer proves fitness for this long after its question, however late it arrives. */
+const EVIDENCE_MS = 4000;
+
+/** Answers other processes, and collects their answers. Earlier releases take no part, and so prove nothing. */
+export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerOptions): Peers {
+  const id = randomUUID();
+  const readings = new Map<string, ClockReading>();
+  /** The latest question that each sibling has answered, and its answer. */
+  const siblings = new Map<string, { askedAtMs: number; isFit: boolean }>();
+  let hasMetSibling = false;
+  let dueAtMs = 0;
+
+  const receive = (sender: string, message: PeerMessage): void => {
+    if (message.id === id) return;
+    const { answer, asked_at_ms: askedAtMs } = message;
+    const isSibling = sender === service && message.role === role;
+    const isElsewhere = message.host !== host;
+    if ((isSibling && !hasMetSibling) || (isElsewhere && !answer && !readings.has(message.host))) {
+      hasMetSibling ||= isSibling;
+      dueAtMs = 0;
+      onNews();
+    }
+    if (answer === undefined) {
+      if (!isSibling && !isElsewhere) return;
+      const own = { clock_ms: Date.now(), is_fit: isFit() };
+      channel.send(message.id, { id, host, role, asked_at_ms: askedAtMs, answer: own });
+      return;
+    }
+    const answeredAtMs = performance.now();
+    if (askedAtMs > answeredAtMs) return;
+    if (isSibling) siblings.set(message.id, { askedAtMs, isFit: answer.is_fit });
+    // A host's first answer to a question has the narrowest range.
+    if (isElsewhere && askedAtMs > (readings.get(message.host)?.askedAtMs ?? -1))
+      readings.set(message.host, { clockMs: answer.clock_ms, askedAtMs, answeredAtMs });
+  };
+  const listening = channel.listen(id, receive);
+
+  return {
+    ask() {
+      const nowMs = Math.floor(performance.now());
+      dueAtMs = nowMs + ASK_EVERY_MS;
+      keepRecent(readings, READING_MS);
+      keepRecent(siblings, EVIDENCE_MS);
+      channel.send(ALL_PEERS, { id, host, role, asked_at_ms: nowMs });
+    },
+    isDue: () => performance.now() >= dueAtMs,
+    hasMetSibling: () => hasMetSibling,
+    hasFitSibling: () => keepRecent(siblings, EVIDENCE_MS).some((one) => one.isFit),
+    clockFault: () => judgeClock(keepRecent(readings, READING_MS), Date.now() - performance.now()),
+    [Symbol.dispose]: () => listening[Symbol.dispose](),
+  };
+}
+
+/** Deletes the old answers, and returns the rest. */
+function keepRecent<T extends { askedAtMs: number }>(answers: Map<string, T>, maxAgeMs: number): T[] {
+  for (const [key, { askedAtMs }] of answers)
+    if (performance.now() - askedAtMs > maxAgeMs) answers.delete(key);
+  return [...answers.values()];
+}

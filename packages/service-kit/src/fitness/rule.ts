@@ -1,0 +1,63 @@
+/** One round of checks. Times are on the process's monotonic clock. */
+export type Look = {
+  atMs: number;
+  /** Why the process cannot work, if a check failed. */
+  fault: string | undefined;
+  /** Whether another process of the service has just said that it can do the work. */
+  hasFitPeer: boolean;
+};
+
+export type Verdict = {
+  /** The fault that has persisted. It stays set until the checks have passed for a while. */
+  fault: string | undefined;
+  standsDown: boolean;
+};
+
+/** A fault persists once it has lasted this long and for this many looks, which outlasts most elections. */
+const PERSISTS = { ms: 6000, looks: 3 };
+/** A longer gap between two looks means that this process stalled, so its timeouts prove nothing. */
+const STALL_MS = 8000;
+/** A peer must be present or absent for this many looks, because one answer may be outdated or late. */
+const PEER_LOOKS = 2;
+/** How long the checks must pass. The time doubles with each relapse, so that a flickering fault causes few moves. */
+const RECOVERY = { firstMs: 10_000, maxMs: 40_000, forgetMs: 600_000 };
+
+/** Returns a function that decides, look by look, whether a process should leave its work to others. */
+export function createRule(): (look: Look) => Verdict {
+  let verdict: Verdict = { fault: undefined, standsDown: false };
+  let checks = createStreak();
+  const peers = createStreak();
+  let lookedAtMs = Number.NEGATIVE_INFINITY;
+  let recoveredAtMs = Number.NEGATIVE_INFINITY;
+  let recoveryMs = RECOVERY.firstMs;
+
+  return ({ atMs, fault, hasFitPeer }) => {
+    if (atMs - lookedAtMs > STALL_MS) checks = createStreak();
+    lookedAtMs = atMs;
+    const same = checks(fault === undefined, atMs);
+    const peerLooks = peers(hasFitPeer, atMs).looks;
+
+    if (fault === undefined && same.ms >= recoveryMs) {
+      if (verdict.standsDown) recoveredAtMs = atMs;
+      verdict = { fault: undefined, standsDown: false };
+    } else if (fault !== undefined && same.ms >= PERSISTS.ms && same.looks >= PERSISTS.looks) {
+      const begins = !verdict.standsDown && hasFitPeer && peerLooks >= PEER_LOOKS;
+      const isRelapse = atMs - recoveredAtMs < RECOVERY.forgetMs;
+      if (begins) recoveryMs = isRelapse ? Math.min(2 * recoveryMs, RECOVERY.maxMs) : RECOVERY.firstMs;
+      verdict = { fault, standsDown: verdict.standsDown || begins };
+    }
+    // With nobody to take the work, an error that names the cause is better than silence.
+    if (!hasFitPeer && peerLooks >= PEER_LOOKS) verdict = { ...verdict, standsDown: false };
+    return verdict;
+  };
+}
+
+/** Returns a function that tells how long its argument has stayed the same. */
+function createStreak(): (value: boolean, atMs: number) => { looks: number; ms: number } {
+  let streak: { value: boolean; looks: number; sinceMs: number } | undefined;
+  return (value, atMs) => {
+    if (streak?.value !== value) streak = { value, looks: 0, sinceMs: atMs };
+    streak.looks += 1;
+    return { looks: streak.looks, ms: atMs - streak.sinceMs };
+  };
+}

@@ -1,0 +1,63 @@
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
+import { type Link, openLink } from '../faults/link.ts';
+import { waitFor } from './wait-for.ts';
+
+/** Makes some processes behave as if they ran on a half-broken host, without changing anything on this machine. */
+export type FaultyHost = AsyncDisposable & {
+  /** The variables that put a service on this host. */
+  env: Record<string, string>;
+  setClockAhead(ms: number): Promise<void>;
+  /** Returns the links from this host to one kind of server. */
+  linksTo(kind: string): readonly Link[];
+};
+
+const PATIENTLY = { limitMs: 90_000, everyMs: 500 };
+
+/** @param servers the ports on 127.0.0.1 of each kind of server whose paths can break */
+export async function createFaultyHost(
+  dir: string,
+  servers: Readonly<Record<string, readonly number[]>>,
+): Promise<FaultyHost> {
+  const clockFile = path.join(dir, 'faulty-clock');
+  await writeFile(clockFile, '0');
+  const owned = new AsyncDisposableStack();
+  const links = new Map<number, Link>();
+  for (const port of Object.values(servers).flat()) links.set(port, owned.use(await openLink(port)));
+  return {
+    env: {
+      HOST_NAME: 'faulty',
+      NODE_OPTIONS: `--require=${JSON.stringify(path.join(import.meta.dirname, 'faulty-host.cjs'))}`,
+      FAULTY_CLOCK_FILE: clockFile,
+      FAULTY_DETOURS: JSON.stringify(Object.fromEntries(Array.from(links, ([to, { port }]) => [to, port]))),
+    },
+    setClockAhead: (ms) => replaceFile(clockFile, String(ms), { mode: 0o600 }),
+    linksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+/** Writes a file that takes all of a small disk's space. */
+export async function fillDisk(file: string): Promise<void> {
+  const endless = function* () {
+    for (;;) yield Buffer.alloc(2 ** 20);
+  };
+  await writeFile(file, endless()).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOSPC') throw error;
+  });
+}
+
+/** @returns the reason that the process gives in `/readyz` */
+export function untilStoodDown({ name, url }: { name: string; url: string }): Promise<string> {
+  const readReason = async () => {
+    const answer = await fetch(`${url}/readyz`);
+    const { checks } = (await answer.json()) as { checks: { name: string; reason?: string }[] };
+    return answer.ok ? undefined : checks.find((check) => check.name === 'fitness')?.reason;
+  };
+  return waitFor(`${name} to stand down`, readReason, PATIENTLY);
+}
+
+export async function untilBack({ name, url }: { name: string; url: string }): Promise<void> {
+  await waitFor(`${name} to be ready`, async () => (await fetch(`${url}/readyz`)).ok, PATIENTLY);
+}
