@@ -4,17 +4,52 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { RunningServer } from '@colonnade/embedded/servers';
 import { waitFor } from '../support/wait-for.ts';
 import { type History, violate } from './history.ts';
-import type { Fault, Step } from './schedule.ts';
+import { type Fault, isHandicap, type Step } from './schedule.ts';
 import type { System } from './system.ts';
 
 const START_LIMIT_MS = 60_000;
 const START_AGAIN_MS = 200;
 const NOTICE = { limitMs: 20_000, everyMs: 100 };
 const ELECTION = { limitMs: 60_000, everyMs: 250 };
+const PROBES_IN_A_ROW = 5;
+
+/** Returns true if every minion gets its pillar and the API responds. */
+type Probe = () => Promise<boolean>;
 
 /** Injects a step's faults, and returns once they are over: processes are running again and links are restored. */
-export async function carryOut(step: Step, system: System, history: History): Promise<void> {
-  await Promise.all(step.faults.map((fault) => carryOutOne(fault, system, history)));
+export async function carryOut(step: Step, system: System, history: History, probe: Probe): Promise<void> {
+  await Promise.all(
+    step.faults.map((fault) =>
+      isHandicap(fault.kind) ? handicap(fault, system, history, probe) : carryOutOne(fault, system, history),
+    ),
+  );
+}
+
+/** Holds a fault until the affected processes have stood down, and every client is served without them. */
+async function handicap(
+  { kind, target }: Fault,
+  system: System,
+  history: History,
+  probe: Probe,
+): Promise<void> {
+  const chosen = system.handicaps.find((one) => one.kind === kind && one.target === target);
+  if (chosen === undefined) throw new Error(`unknown target: ${target}`);
+  const known = history.violations.length;
+  const isServed = async () => {
+    for (let count = 0; count < PROBES_IN_A_ROW; count += 1) if (!(await probe())) return false;
+    return (await system.api.send('GET', '/generations')).status === 200;
+  };
+  await chosen.begin();
+  try {
+    await chosen.untilAvoided();
+    // Until it is noticed, a wrong clock makes valid grants and tokens look expired.
+    const during = history.violations.splice(known);
+    history.violations.push(...during.filter((one) => kind !== 'skew' || one.kind !== 'wrong refusal'));
+    await waitFor('the clients to be served', isServed, ELECTION);
+  } catch (error) {
+    violate(history, 'kept taking work', `${kind} ${target}: ${(error as Error).message}`);
+  }
+  await chosen.end();
 }
 
 async function carryOutOne({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {

@@ -191,7 +191,7 @@ async function injectAll(
     // A problem left over from an earlier fault would hide silence about this one.
     if (step.isSustained) await recoverFully();
     report(step.faults.map(({ kind, target }) => `${kind} ${target}`).join(', '));
-    await carryOut(step, system, history);
+    await carryOut(step, system, history, probe);
     for (const { kind, detail } of history.violations.slice(told)) report(`violation: ${kind}: ${detail}`);
     told = history.violations.length;
     await delay(step.calmMs);

@@ -10,6 +10,9 @@ const VANISH_EVERY = 16;
 /** A sustained fault outlasts the 45 seconds that `health` has to report it. */
 const SUSTAINED_MS = 70_000;
 const SUSTAINED_EVERY = 32;
+/** These faults leave processes running but unable to work, and last until the others have taken over. */
+const HANDICAPS = ['skew', 'partition', 'fill'] as const;
+const HANDICAP_EVERY = 12;
 
 /**
  * `kill`, `restart` and `pause` target a process; `cut`, `stall` and `vanish` target a link; `lock` targets the store's
@@ -24,6 +27,7 @@ export type FaultKind =
   | 'vanish'
   | 'lock'
   | 'obstruct'
+  | (typeof HANDICAPS)[number]
   | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
@@ -48,7 +52,12 @@ export type Targets = {
   /** Links whose ends must notice when their packets vanish. */
   watchedLinks?: readonly string[];
   obstacles?: readonly string[];
+  handicaps?: readonly Choice[];
 };
+
+export function isHandicap(kind: FaultKind): boolean {
+  return HANDICAPS.some((one) => one === kind);
+}
 
 /**
  * The usual maximum duration of each fault. One fault in eight lasts up to `LONG` times as long, so that leases and
@@ -63,6 +72,9 @@ const MOST_MS: Readonly<Record<FaultKind, number>> = {
   vanish: 0,
   lock: 800,
   obstruct: 0,
+  skew: 0,
+  partition: 0,
+  fill: 0,
   'kill-leader': 2000,
   'pause-leader': 2000,
 };
@@ -73,19 +85,26 @@ const CALM_MS = 500;
  * Plans the faults, their targets and their durations. The same seed gives the same plan. Every combination of kind and
  * target is used before any repeats. One step in four has two faults at once, and one in sixteen has three, each on a
  * different target. Every eighth step is a single failover. If there are no groups, every sixteenth step is a `vanish`.
- * Every 32nd step is one sustained fault.
+ * Every 32nd step is one sustained fault, and every twelfth a handicap if there are any.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);
   const all = pairsOf(targets);
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
   const vanishings = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
+  const { handicaps = [] } = targets;
   const steps: Step[] = [];
   const lasting = shuffle(createRandom(seed + 1), sustainableOf(targets));
   let deck: Choice[] = [];
   for (let left = count; left > 0; ) {
     if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
       steps.push(sustain(lasting[Math.floor(steps.length / SUSTAINED_EVERY) % lasting.length] as Choice));
+      left -= 1;
+      continue;
+    }
+    if (handicaps.length > 0 && (steps.length + 1) % HANDICAP_EVERY === 0) {
+      const handicap = handicaps[Math.floor(steps.length / HANDICAP_EVERY) % handicaps.length] as Choice;
+      steps.push({ faults: [{ ...handicap, ms: 0 }], calmMs: 0, isSustained: true });
       left -= 1;
       continue;
     }

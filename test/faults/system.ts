@@ -20,6 +20,7 @@ import { nameDatabase } from '../support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import type { HealthApi } from './checks/health.ts';
+import type { Handicap } from './cluster/half-broken.ts';
 import { untilReady } from './cluster/replicas.ts';
 import { type Link, openLink } from './link.ts';
 import type { Targets } from './schedule.ts';
@@ -57,6 +58,8 @@ export type System = Observed & {
   leaders: ReadonlyMap<string, FindLeader>;
   /** Has one entry for each of `targets.obstacles`. */
   obstacles: ReadonlyMap<string, Obstacle>;
+  /** Has one entry for each of `targets.handicaps`. */
+  handicaps: readonly Handicap[];
   bystanders: readonly Bystander[];
   /** Every pillar-api, bypassing the links. */
   healthApis: readonly HealthApi[];
@@ -140,6 +143,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     links,
     targets: { ...targets, obstacles: [...obstacles.keys()] },
     obstacles,
+    handicaps: [],
     bystanders: [guarded, receiver, await createPublisher(directApi)],
     healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_LIMIT_MS })],
     witness,

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { publicKeysOf, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
+import { connectBus, publicKeysOf, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
 import { mergerAclRules } from '@colonnade/contracts';
 import {
   type ApiClient,
@@ -11,29 +11,44 @@ import {
   registerMaster,
 } from '@colonnade/embedded';
 import { type RunningServer, runCommand } from '@colonnade/embedded/servers';
+import { createFaultyHost } from '../../support/faulty-host.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
+import { skipWithoutMount, smallDisk } from '../../support/small-disk.ts';
 import { tempDir } from '../../support/temp.ts';
 import { type Link, openLink } from '../link.ts';
 import { ELECTION_TIMEOUT_MS, type FindLeader, type System } from '../system.ts';
 import { connectWitness, withWitness } from '../witness.ts';
 import { createPublisher } from '../workload/bystanders.ts';
 import { HTTP_LIMIT_MS } from '../workload/http.ts';
-import { createBalancer } from './balancer.ts';
+import { createBalancer, watchUnfit } from './balancer.ts';
+import { listHandicaps } from './half-broken.ts';
 import { findNatsLeader, findRedisPrimary } from './leaders.ts';
 import { CHECKOUT, provision, startReplicas } from './replicas.ts';
+
+const HOOK_DISK_MB = 64;
 
 /** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `owner` stops them. */
 export async function startCluster(owner: AsyncDisposableStack): Promise<System> {
   const dir = owner.use(await tempDir('cluster')).path;
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const { nats, redis, servers, leaders, env } = await startServers(dir, secrets, owner);
+  const { nats, redis, servers, leaders, ports, env } = await startServers(dir, secrets, owner);
   await makeStreams(dir, secrets, nats.urls);
-  const { replicas, auditLog } = await startReplicas(
-    { dir, secrets, env: (id) => ({ ...env, KMS_STATE_DIR: path.join(dir, id) }) },
-    owner,
-  );
+  const host = owner.use(await createFaultyHost(dir, ports));
+  const disks = new Map<string, string>();
+  for (const id of skipWithoutMount() ? [] : ['hook-runner-1', 'hook-runner-2'])
+    disks.set(id, owner.use(await smallDisk(HOOK_DISK_MB)).path);
+  const envOf = (id: string) => ({
+    ...env,
+    // The first processes are spread over two hosts, so that they outvote the faulty one's clock.
+    ...(id.endsWith('-2') ? host.env : { HOST_NAME: id.startsWith('pillar-') ? 'a' : 'b' }),
+    KMS_STATE_DIR: path.join(dir, id),
+    HOOKS_STATE_DIR: path.join(disks.get(id) ?? dir, id),
+    HOOKS_HISTORY_COPY: 'true',
+    HOOKS_FAILOVER: id.endsWith('-1') ? 'first' : 'standby',
+  });
+  const { replicas, auditLog } = await startReplicas({ dir, secrets, env: envOf }, owner);
   const witness = owner.adopt(await connectWitness(nats.urls), (one) => one.close());
   const links = new Map<string, Link>();
   const clients = new Map<string, ApiClient>();
@@ -47,6 +62,11 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     );
   }
   const directApi = createApiClient(replicas.get('pillar-api-1')?.url ?? '', secrets.adminToken);
+  const unfit = watchUnfit(
+    new Map([...clients.keys()].map((id) => [id, replicas.get(id)?.url ?? ''])),
+    owner,
+  );
+  const handicaps = listHandicaps({ host, replicas, disks, isAvoided: (id) => unfit.has(id) });
   const parts = new Map([...servers, ...replicas]);
   const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
   return {
@@ -56,6 +76,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     links,
     leaders,
     obstacles: new Map(),
+    handicaps,
     bystanders: [await createPublisher(directApi)],
     healthApis: [...replicas.values()]
       .filter(({ name }) => name === 'pillar-api')
@@ -68,10 +89,11 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
       links: [...links.keys()],
       lockable: [],
       groups: [...leaders.keys()],
+      handicaps: handicaps.map(({ kind, target }) => ({ kind, target })),
     },
-    api: createBalancer(clients),
+    api: createBalancer(clients, unfit),
     addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
-    folders: [dir, ...serverFolders.filter((folder) => !folder.startsWith(dir))],
+    folders: [dir, ...disks.values(), ...serverFolders.filter((folder) => !folder.startsWith(dir))],
   };
 }
 
@@ -104,12 +126,22 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
     ['nats', (away) => findNatsLeader(nats, away)],
     ['store', () => mongo.primary()],
   ]);
-  return { nats, redis, servers, leaders, env };
+  const portsOf = (all: readonly { url: string }[]) => all.map(({ url }) => Number(new URL(url).port));
+  const ports = { store: portsOf(mongo.members), nats: portsOf(nats.servers), redis: portsOf(redis.servers) };
+  return { nats, redis, servers, leaders, ports, env };
 }
 
 async function makeStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {
   const sizes = { EVENTS_MAX_MIB: '256', AUDIT_MAX_MIB: '1024' };
   await provision(CHECKOUT, secrets, { NATS_URL, NATS_REPLICAS: '3', KMS_STATE: 'stream', ...sizes });
+  await using bus = await connectBus({
+    servers: NATS_URL,
+    user: 'provisioner',
+    nkeySeed: secrets.busNkeys.provisioner.seed,
+    name: 'provisioner',
+    logger: { info() {}, warn: console.error, error: console.error },
+  });
+  await bus.provisionStreams({ replicas: 3, maxHookHistoryBytes: HOOK_DISK_MB * 2 ** 20 });
   await runCommand(process.execPath, [path.join(CHECKOUT, 'scripts', 'kms-state.ts'), 'new'], {
     env: {
       NATS_URL,

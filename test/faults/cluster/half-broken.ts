@@ -1,0 +1,61 @@
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import type { ServiceProcess } from '@colonnade/embedded';
+import { type FaultyHost, fillDisk, untilStoodDown } from '../../support/faulty-host.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import type { Choice } from '../schedule.ts';
+
+/** A fault that leaves processes running, although they cannot do their work. */
+export type Handicap = Choice & {
+  begin(): unknown;
+  /** Resolves once every affected process has stopped taking work. */
+  untilAvoided(): Promise<unknown>;
+  end(): unknown;
+};
+
+type Parts = {
+  host: FaultyHost;
+  /** Those whose ID ends in `-2` run on the faulty host. */
+  replicas: ReadonlyMap<string, ServiceProcess>;
+  /** The hook-runners' small disks, if this machine allows mounting them. */
+  disks: ReadonlyMap<string, string>;
+  isAvoided(id: string): boolean;
+};
+
+/** Lists a wrong clock, a broken path to each kind of server, and a full disk for each hook-runner. */
+export function listHandicaps({ host, replicas, disks, isAvoided }: Parts): Handicap[] {
+  const untilDown = (...ids: string[]) =>
+    Promise.all(ids.map((id) => untilStoodDown(replicas.get(id) as ServiceProcess)));
+  const untilApiAvoided = () =>
+    waitFor('the balancer to avoid pillar-api', () => isAvoided('pillar-api-2'), { limitMs: 60_000 });
+  const partition = (target: string, untilAvoided: Handicap['untilAvoided']): Handicap => ({
+    kind: 'partition',
+    target,
+    begin: () => host.linksTo(target).map((link) => link.stall()),
+    untilAvoided,
+    end: () => host.linksTo(target).map((link) => link.heal()),
+  });
+  return [
+    {
+      kind: 'skew',
+      target: 'clock',
+      begin: () => host.setClockAhead(360_000),
+      untilAvoided: () =>
+        untilDown('crypto-kms-2', 'pillar-api-2', 'pillar-merger-2', 'hook-runner-2').then(untilApiAvoided),
+      end: () => host.setClockAhead(0),
+    },
+    partition('store', () => untilDown('pillar-api-2', 'pillar-merger-2').then(untilApiAvoided)),
+    ...Array.from(
+      disks,
+      ([id, disk]): Handicap => ({
+        kind: 'fill',
+        target: id,
+        begin: () => fillDisk(path.join(disk, 'filler')),
+        untilAvoided: () => untilDown(id),
+        end: () => rm(path.join(disk, 'filler')),
+      }),
+    ),
+    partition('nats', () => untilDown('pillar-merger-2').then(untilApiAvoided)),
+    partition('redis', () => untilDown('pillar-merger-2')),
+  ];
+}

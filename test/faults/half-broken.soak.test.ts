@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { skipWithoutGo } from '../support/go.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import { seed } from '../support/seed.ts';
+import { skipWithout } from '../support/servers.ts';
+import { skipWithoutMount } from '../support/small-disk.ts';
+import { runFaults } from './run.ts';
+import type { Choice } from './schedule.ts';
+
+const skip =
+  skipWithoutGo() ||
+  skipWithoutMount() ||
+  (await skipWithout('nats', 'redis')) ||
+  (await skipWithoutMongod());
+
+const FAULTS: readonly Choice[] = [
+  { kind: 'skew', target: 'clock' },
+  { kind: 'fill', target: 'hook-runner-1' },
+  ...['store', 'nats', 'redis'].map((target): Choice => ({ kind: 'partition', target })),
+];
+
+test('a cluster works around a wrong clock, a full disk and broken paths', { skip }, async () => {
+  const { violations, faults } = await runFaults({
+    seed,
+    faults: FAULTS.map((fault) => ({ faults: [{ ...fault, ms: 0 }], calmMs: 0, isSustained: true })),
+    store: 'mongo',
+    cluster: true,
+    pauseMs: 4000,
+    limitMs: Number.POSITIVE_INFINITY,
+    report: console.error,
+  });
+  assert.deepEqual(violations, []);
+  assert.equal(faults, FAULTS.length);
+});
