@@ -23,6 +23,7 @@ import type { Lead } from './lead/lead.ts';
 import { leaseLost } from './lead/lease.ts';
 import { prepareFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
+import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
 import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
@@ -56,6 +57,8 @@ export async function createHookRunner(
     (made) => made.length > 0 && telemetry.foldersMade(made),
     (error) => telemetry.foldersFailed(error),
   );
+  for (const hook of await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes))
+    telemetry.misplaced(hook);
 
   const taking = new AbortController();
   const hooks = new AbortController();

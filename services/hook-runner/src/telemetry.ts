@@ -245,6 +245,8 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'cannot copy the history; trying again'),
     orphanEnded: (pid: number) => logger.warn({ pid }, 'terminated a hook left behind by an earlier runner'),
     foldersMade: (made: readonly string[]) => logger.info({ made }, 'created hook folders'),
+    misplaced: (hook: { file: string; meant: string }) =>
+      logger.warn(hook, 'hook never runs, because its folder is not named after an event'),
     foldersFailed: (error: unknown) => logger.warn({ err: error }, 'cannot create the hook folders'),
     taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => taken.inc({ outcome }, count),
     unreadable(seq: number, error: unknown) {

@@ -7,6 +7,7 @@ import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { HOOK_EVENT_NAMES } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
+import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { findSkippedHooks } from './run/skipped-hooks.ts';
 
 export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<OwnVitals>;
@@ -55,10 +56,11 @@ function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Prom
     const all = await Promise.all(
       HOOK_EVENT_NAMES.map((event) => inspect(event).catch(() => ({ enabled: [[event]], skipped: [] }))),
     );
+    const misplaced = (await findMisplacedHooks(hooksDir, ignoredSuffixes)).map(({ file }) => file);
     const described = JSON.stringify(all.flatMap(({ enabled }) => enabled));
     return {
       hooks_digest: createHash('sha256').update(described).digest('hex'),
-      skipped_hooks: all.flatMap(({ skipped }) => skipped).slice(0, MOST_SKIPPED),
+      skipped_hooks: [...all.flatMap(({ skipped }) => skipped), ...misplaced].slice(0, MOST_SKIPPED),
     };
   };
 }

@@ -8,7 +8,7 @@ import { createRunnerVitals } from '../src/vitals.ts';
 
 test('the vitals name the files that were meant to run but are skipped, and no others', async () => {
   await using dir = await tempDir('hooks');
-  const folder = path.join(dir.path, 'node-pre-deletion');
+  const folder = path.join(dir.path, 'node-post-deletion');
   await mkdir(path.join(folder, 'lib'), { recursive: true });
   const script = '#!/bin/sh\nexit 1\n';
   await writeFile(path.join(folder, '10-runs'), script, { mode: 0o755 });
@@ -25,6 +25,6 @@ test('the vitals name the files that were meant to run but are skipped, and no o
   const { hook_runner } = await createRunnerVitals(config)('leader', true);
   assert.deepEqual(
     hook_runner?.skipped_hooks,
-    ['20-script', '30-binary', '60-link'].map((name) => `node-pre-deletion/${name}`),
+    ['20-script', '30-binary', '60-link'].map((name) => `node-post-deletion/${name}`),
   );
 });

@@ -266,9 +266,9 @@ export const HEALTH_CHECKS = {
   skipped_hook: {
     kind: 'hook',
     needs: ['vitals'],
-    when: "an event's folder has a program that hook-runner may not execute, or a link to nothing",
+    when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled",
     alert: 'HookIsSkipped',
-    summary: 'The hook @ is skipped, because it is not executable.',
+    summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
   },
   failed_events: {
     kind: 'hook',

@@ -1,7 +1,8 @@
 import { constants, type Stats } from 'node:fs';
-import { access, open, readdir, stat } from 'node:fs/promises';
+import { access, lstat, open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './hook-events.ts';
 import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts } from './timeouts.ts';
 
 /**
@@ -50,7 +51,7 @@ type Listing = { hooks: readonly Hook[]; ignored: readonly Ignored[] };
 
 /**
  * Lists a folder's hooks in run order: the Salt refresh hook first, then the others in byte order of their names. A
- * missing folder has no hooks. Symbolic links are followed.
+ * missing folder has no hooks. Symbolic links are followed, and a broken one is an error if the event's hooks can veto.
  * @throws ColonnadeError `unavailable` if the folder cannot be read, since it might contain a hook that would veto
  */
 export async function listHooks(folder: string, ignoredSuffixes: readonly string[]): Promise<Listing> {
@@ -70,7 +71,8 @@ async function readNames(folder: string): Promise<Buffer[]> {
   try {
     return await readdir(folder, { encoding: 'buffer' });
   } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
+    if (isMissing && !(canVeto(folder) && (await isBrokenLink(folder)))) return [];
     throw new ColonnadeError('unavailable', `cannot list the hooks for ${path.basename(folder)}`, {
       cause: thrown,
     });
@@ -82,6 +84,11 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
   const where = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
   if (hasIgnoredSuffix(name, suffixes)) return { name, why: 'suffix' };
   const facts = await stat(where).catch(() => undefined);
+  // Editors lock a file with a hidden link to nothing.
+  if (facts === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(where))) {
+    const fault = 'could not be started: it is a broken link; repair or remove it';
+    return { name, file: path.join(folder, name), stated: { faults: [] }, unsafe: undefined, fault };
+  }
   if (!facts?.isFile()) return { name, why: 'not a regular file' };
   const executable = await access(where, constants.X_OK).then(
     () => true,
@@ -97,6 +104,15 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
     // Node.js only accepts program names as strings.
     fault: exact ? undefined : 'could not be started: its name is not UTF-8',
   };
+}
+
+function canVeto(folder: string): boolean {
+  return HOOK_EVENT_NAMES.some((event) => event === path.basename(folder) && HOOK_EVENTS[event].veto);
+}
+
+export async function isBrokenLink(file: string | Buffer): Promise<boolean> {
+  const [link, target] = await Promise.allSettled([lstat(file), stat(file)]);
+  return link.status === 'fulfilled' && target.status === 'rejected';
 }
 
 function whyUnsafe(what: string, { mode, uid }: Stats): string | undefined {

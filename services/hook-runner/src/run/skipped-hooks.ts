@@ -1,6 +1,6 @@
-import { lstat, open, stat } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
-import type { Ignored } from './list-hooks.ts';
+import { type Ignored, isBrokenLink } from './list-hooks.ts';
 
 const PROGRAM_STARTS = ['#!', '\x7fELF'];
 
@@ -29,9 +29,4 @@ async function mayBeProgram(file: string): Promise<boolean> {
   } catch (thrown) {
     return (thrown as NodeJS.ErrnoException).code === 'EACCES';
   }
-}
-
-async function isBrokenLink(file: string): Promise<boolean> {
-  const [link, target] = await Promise.allSettled([lstat(file), stat(file)]);
-  return link.status === 'fulfilled' && target.status === 'rejected';
 }

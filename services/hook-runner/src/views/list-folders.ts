@@ -3,6 +3,7 @@ import { ColonnadeError, type HookFolder } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
+import { findMisplacedHooks } from '../run/misplaced-hooks.ts';
 import { warnOfUnsetVariables } from './unset-variables.ts';
 
 type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEnv'>;
@@ -17,7 +18,13 @@ export function eventNamed(name: string): HookEventName {
 /** Lists each event's hooks in run order, along with the folder entries that are ignored. */
 export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
   const names = event === undefined ? HOOK_EVENT_NAMES : [eventNamed(event)];
-  return await Promise.all(names.map((name) => viewFolder(config, name)));
+  const misplaced = await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes);
+  const folders = await Promise.all(names.map((name) => viewFolder(config, name)));
+  for (const { file, meant } of misplaced)
+    folders
+      .find((folder) => folder.event === meant)
+      ?.ignored.push({ name: `../${file}`, why: 'its folder is not named after an event' });
+  return folders;
 }
 
 async function viewFolder(

@@ -54,8 +54,8 @@ export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
   );
   return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, seen]) => {
     const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
-    const title = `The hook ${hook} is skipped, because it is not executable`;
-    const detail = `Run chmod +x on it, or repair its link, on ${hosts}. If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file.`;
+    const title = `The hook ${hook} is skipped`;
+    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file.`;
     return { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
   });
 }
