@@ -1,5 +1,8 @@
-import { after, before, describe } from 'node:test';
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
 import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { runAsOnTerminal } from './in-process.ts';
 import { TASK_FILES, TASK_STEPS } from './steps/tasks.ts';
 import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
 
@@ -19,4 +22,18 @@ describe('template and task commands', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, TASK_STEPS);
+
+  test('an expired task is listed as such, except for scripts, and can be deleted', async () => {
+    const run = async (...args: string[]) => {
+      const { code, output } = await runAsOnTerminal(args, { env: cli.env, cwd: cli.dir });
+      assert.equal(code, 0, output);
+      return output;
+    };
+    await run('template', 'create', 'brief', '--schema', 'schema.json');
+    const created = await run('task', 'create', 'brief', '--minion', 'salt/web-1', '--expires-in', '1');
+    const list = ['task', 'list', '--template', 'brief'];
+    await waitFor('the expiry', async () => /brief +expired/u.test(await run(...list)), { everyMs: 300 });
+    assert.match((await cli.pipe(list)).stdout, /brief +created +false/u);
+    await run('task', 'delete', String(/auto,task:([\w-]+)/u.exec(created)?.[1]), '--yes');
+  });
 });

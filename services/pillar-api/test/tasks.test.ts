@@ -228,6 +228,16 @@ describe('templates and tasks over HTTP', () => {
     }
   });
 
+  test("a refusal says that the schema's default is not applied", async () => {
+    const properties = { batch: { type: 'integer', default: 2 } };
+    ok(await template('batched', { type: 'object', properties, required: ['batch'] }), 201);
+    const refusal = ok(await task({ tpl_id: 'batched' }), 422);
+    assert.match(
+      String(refusal.detail),
+      /A "default" in the schema is not applied, so give a value for batch$/u,
+    );
+  });
+
   test("a task's state only moves forward, an ended task accepts no new pillars, and its pillars are deleted with it", async () => {
     const pillars = [{ name: 'version', value: '7' }];
     const key = { 'idempotency-key': 'once' };

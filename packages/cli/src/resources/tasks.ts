@@ -82,10 +82,14 @@ export const TASKS = [
         await saveToken(session, save, identity.token);
       }
       await show(session, task, allFields);
+      if (!session.json)
+        session.out.note(
+          `its minions get these pillars on top of their own with pillarenv=auto,${task.pillarenv}`,
+        );
     },
   }),
   apiCommand('task delete', {
-    summary: 'delete a finished task and its pillars',
+    summary: 'delete a finished or expired task and its pillars',
     args,
     examples: [['task delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ id }) => `delete task ${id} with its pillars`,
@@ -112,7 +116,11 @@ export const TASKS = [
     columns: {
       ID: 'id',
       TEMPLATE: 'tpl_id',
-      STATE: 'state',
+      STATE: {
+        of: ({ state, live, ended_at }) => (live || ended_at !== null ? state : 'expired'),
+        csv: ({ state }) => state,
+        piped: ({ state }) => state,
+      },
       LIVE: 'live',
       BY: 'created_by',
       CREATED: 'created_at',

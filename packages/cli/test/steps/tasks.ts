@@ -51,7 +51,7 @@ export const TASK_STEPS: readonly Step[] = [
       path.join(m.dir, 'identity'),
     ],
     // The token must appear only in the file.
-    shows: /^(?![\s\S]*eyJ)[\s\S]*Created task (?<id>\S+) from template/,
+    shows: /^(?![\s\S]*eyJ)[\s\S]*Created task (?<id>\S+) from template[\s\S]*pillarenv=auto,task:\w/,
     keep: { task: 'id' },
     after: (m) => assertSaved(path.join(m.dir, 'identity', 'token')),
   },

@@ -147,7 +147,7 @@ export const TASK_OPERATIONS = [
     },
   }),
   operation('DELETE /tasks/:task_id', {
-    summary: 'Deletes a task that has ended, with its pillars',
+    summary: 'Deletes a task that has ended or expired, with its pillars',
     permission: 'pillar:write',
     scope: 'target',
     ifMatch: '/tasks/:task_id',

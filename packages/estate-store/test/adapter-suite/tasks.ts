@@ -109,6 +109,16 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
+  test('a task can be deleted once it has expired, whatever its state', async () => {
+    await withFleet(create, async (store) => {
+      const expiresAtMs = h.NOW_MS + 60_000;
+      await h.writeTick(store, h.createTask('k1', { expiresAtMs }));
+      await h.assertRefused(store.write(h.batch([del('k1')], [], { atMs: expiresAtMs - 1 })), 'conflict');
+      await store.write(h.batch([del('k1')], [], { atMs: expiresAtMs }));
+      assert.equal(await store.getTask('k1'), undefined);
+    });
+  });
+
   test('task states only move forward, end states are final, and a write checks the expected tick', async () => {
     await withFleet(create, async (store) => {
       for (const end of ['succeeded', 'failed', 'cancelled'] as const) {

@@ -8,7 +8,7 @@ import {
   taskTarget,
 } from '@colonnade/contracts';
 import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import { isMapping, type Value } from '@colonnade/value';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import { refuse } from '../estate/refuse.ts';
 import type { Input } from '../http/route.ts';
@@ -160,8 +160,22 @@ async function checkValues(
   const told = faults.map(({ path, message }) => describeSchemaError(path, message, secrets));
   throw refuse(
     'pillars',
-    `the values do not match the schema of the template: ${[...new Set(told)].join('; ')}`,
+    `the values do not match the schema of the template: ${[...new Set(told)].join('; ')}${explainDefaults(template.schema, instance)}`,
   );
+}
+
+/** JSON Schema treats `default` as a note for forms, which surprises people whose property is also required. */
+function explainDefaults(schema: Value, given: Readonly<Record<string, Value>>): string {
+  if (!isMapping(schema)) return '';
+  const { required, properties = null } = schema;
+  if (!Array.isArray(required) || !isMapping(properties)) return '';
+  const names = required.map(String).filter((name) => {
+    const property = properties[name] ?? null;
+    return !Object.hasOwn(given, name) && isMapping(property) && 'default' in property;
+  });
+  return names.length === 0
+    ? ''
+    : `. A "default" in the schema is not applied, so give a value for ${names.join(', ')}`;
 }
 
 /**
