@@ -269,8 +269,8 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
     for (const one of got) assert.equal(new CloudEvent(one).traceparent, TRACE);
     assert.equal(got[0]?.source, 'urn:colonnade:service:modes#/eu');
-    const refused = await host.call('POST /events', [note('good'), event('bad', { clock: '9' })]);
-    assert.deepEqual([refused.status, refused.field], [422, '1.clock']);
+    const refused = await host.call('POST /events', [note('good'), event('bad', { colonnadeunset: 'data' })]);
+    assert.deepEqual([refused.status, refused.field], [422, '1.colonnadeunset']);
     for (const size of [70_000, 530_000])
       assert.match(
         (await host.call('POST /events', { ...note('large'), data: 'x'.repeat(size) })).detail,

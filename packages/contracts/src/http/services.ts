@@ -80,8 +80,7 @@ export const zCloudEventPublish = zEventPublish
     for (const [name, value] of Object.entries(attributes)) {
       if (!/^[a-z0-9]{1,64}$/u.test(name))
         refuse(name, 'an attribute name must be 1–64 characters from a–z 0–9');
-      if (['clock', 'incarnation', UNSET_ATTRIBUTE].includes(name))
-        refuse(name, 'Colonnade sets this attribute');
+      if (name === UNSET_ATTRIBUTE) refuse(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
         refuse(name, 'must be text, an integer, true or false');
     }
