@@ -1,3 +1,4 @@
+import type { Stats } from 'node:fs';
 import { constants, type FileHandle, open, stat } from 'node:fs/promises';
 
 export const FILE_MODE = 0o600;
@@ -5,6 +6,16 @@ export const FILE_MODE = 0o600;
 /** Opens a file for positional reads and writes, creating it if necessary. */
 export function openForWriting(file: string): Promise<FileHandle> {
   return open(file, constants.O_RDWR | constants.O_CREAT, FILE_MODE);
+}
+
+/**
+ * Gives a new file the permissions of the one that it follows, such as read access for a log shipper's group. They are
+ * not copied if the groups differ, because they would then apply to other people.
+ */
+export async function keepMode(handle: FileHandle, earlier: Pick<Stats, 'mode' | 'gid'>): Promise<void> {
+  const { mode, gid } = await handle.stat();
+  const wanted = (earlier.mode & 0o066) | FILE_MODE;
+  if (gid === earlier.gid && (mode & 0o666) !== wanted) await handle.chmod(wanted);
 }
 
 /** Writes all the bytes at an offset, continuing after partial writes. */

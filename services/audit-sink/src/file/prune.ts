@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
+import { open, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import type { FileNames, Rotated } from '@colonnade/audit-log';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
-import { FILE_MODE } from './disk.ts';
+import { FILE_MODE, keepMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
@@ -103,6 +103,8 @@ async function compress(log: string, signal: AbortSignal): Promise<void> {
   const compressed = pipeline(createReadStream(log, { signal }), createGzip(), () => {});
   try {
     await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT}` });
+    await using copy = await open(`${log}.gz`);
+    await keepMode(copy, await stat(log));
     await rm(log, { force: true });
   } catch (thrown) {
     compressed.destroy();

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, closeSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, chmodSync, closeSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -7,6 +7,7 @@ import { after, test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
 import { namesOf } from '@colonnade/audit-log';
 import type { Entry } from './chunk.ts';
+import { pruneRotated } from './prune.ts';
 import { recover } from './recover.ts';
 import { createWriter } from './writer.ts';
 
@@ -127,4 +128,18 @@ test('retries starting a new numbering if its first log cannot be created', asyn
   assert.equal(readFileSync(log, 'utf8'), 'line 1\n');
   assert.equal(writer.point().stream, 'made again');
   await writer.close();
+});
+
+test("the next log, its journal and a compressed log keep an operator's permissions", async () => {
+  const { log, names, writer, rotated } = await openWriter(10);
+  const modeOf = (file: string) => statSync(file).mode & 0o777;
+  await writer.append([entry(1), entry(2)]);
+  assert.deepEqual([log, names.journal].map(modeOf), [0o600, 0o600]);
+  chmodSync(log, 0o640);
+  chmodSync(names.journal, 0o644);
+  await writer.append([entry(3), entry(4)]);
+  await writer.close();
+  const keep = { maxBackups: 0, maxAgeDays: 0, compress: true };
+  await pruneRotated(names, keep, Date.now(), new AbortController().signal, async () => {});
+  assert.deepEqual([log, names.journal, `${rotated.at(-1)}.gz`].map(modeOf), [0o640, 0o644, 0o640]);
 });

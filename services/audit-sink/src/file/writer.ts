@@ -9,7 +9,7 @@ import {
 } from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, type Chunk, countFitting, type Entry } from './chunk.ts';
-import { inodeOf, writeAt } from './disk.ts';
+import { inodeOf, keepMode, writeAt } from './disk.ts';
 import { archiveJournal, begin, type OpenFiles } from './recover.ts';
 
 export type WriterOptions = {
@@ -129,6 +129,7 @@ async function startNextFile(
   { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
   onBegun: () => void | Promise<void>,
 ): Promise<void> {
+  const earlier = { log: await state.files.log.stat(), journal: await state.files.journal.stat() };
   // Close first, because a deleted log frees its disk space only once it is closed.
   await closeFiles(state.files);
   state.beginNext = async () => {
@@ -136,6 +137,8 @@ async function startNextFile(
     state.torn = false;
     state.beginNext = undefined;
     await onBegun();
+    await keepMode(state.files.log, earlier.log);
+    await keepMode(state.files.journal, earlier.journal);
   };
   await state.beginNext();
 }
