@@ -22,7 +22,8 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
 
   await applyManifests(kube.call);
   const cluster = createCluster(kube.call);
-  const { cert, key } = makeCa(dir.path, 'ca').issue('ingress');
+  const ca = makeCa(dir.path, 'ca');
+  const { cert, key } = ca.issue('ingress');
   for (const name of ['ingress', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key });
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
@@ -32,4 +33,13 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
     everyMs: 2000,
   });
   assert.equal((await cluster.textsOf('shop'))?.['tls.crt'], cert);
+
+  await cluster.setSecret('shop', { 'ca.crt': ca.cert });
+  const next = makeCa(dir.path, 'next').issue('ingress');
+  await cluster.setSecret('ingress', { 'tls.crt': next.cert, 'tls.key': next.key });
+  await waitFor(
+    'the warning',
+    async () => /TargetCAOutdated: shop: /u.test(await started.shell('colonnade tls status common')),
+    { limitMs: 60_000, everyMs: 2000 },
+  );
 });

@@ -56,6 +56,8 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
       return `Add the namespace to excludeNamespaces: ${edit}`;
     case 'Contested':
       return `Stop the other writer, then run: ${retry}`;
+    case 'TargetCAOutdated':
+      return `Update or remove that ca.crt, or dismiss this warning: ${retry}`;
     case 'OtherSecretType':
       return `If createIfMissing is set, just delete the Secret: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':

@@ -9,14 +9,18 @@ import { judge, type PassResult } from './verdicts.ts';
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
 
 /** Returns the result of a pass that synced every Secret. */
-function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType']): PassResult {
+function draftOf(
+  warnings: readonly Fault[],
+  otherType: SyncResult['otherType'],
+  outdatedCa: string[] = [],
+): PassResult {
   const facts = {
     notAfterMs: Date.now() + 90 * 86_400_000,
     stages: { warnAtMs: Date.now() + 69 * 86_400_000 },
     leafFingerprint: 'a',
     warnings,
   };
-  const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType };
+  const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType, outdatedCa };
   return { source: { ok: true, source: { facts } as unknown as Source }, secrets };
 }
 
@@ -27,6 +31,7 @@ test('a source that only some clients or controllers accept is Ready, and Degrad
     [draftOf([{ check: 'encoding', reason: 'Go programs cannot parse it' }], []), 'ChainMalformed'],
     [draftOf([{ check: 'dates', reason: 'certificate 1 of the CA bundle expired' }], []), 'CABundleExpired'],
     [draftOf([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
+    [draftOf([], [], ['team']), 'TargetCAOutdated'],
   ] as const) {
     const { Ready, Degraded } = judge({}, draft).verdicts;
     assert.deepEqual([Ready.status, Degraded.reason], ['True', reason]);

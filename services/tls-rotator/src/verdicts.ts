@@ -163,6 +163,12 @@ function warningOf(source: PassResult['source'], secrets: PassResult['secrets'])
     const reason = WARNING_REASONS[warning.check] ?? 'CABundleExpired';
     return { status: 'True', reason, message: warning.reason };
   }
+  const [outdated, ...more] = secrets?.outdatedCa ?? [];
+  if (outdated !== undefined) {
+    const where = more.length === 0 ? outdated : `${outdated} and ${more.length} more`;
+    const message = `${where}: the Secret's own ca.crt is not rotated, and does not trust the new certificate`;
+    return { status: 'True', reason: 'TargetCAOutdated', message };
+  }
   const [other] = secrets?.otherType ?? [];
   if (other === undefined) return undefined;
   const message = `${other.namespace}: the Secret has the type ${other.type}, which some ingress controllers ignore: delete it, and create it as kubernetes.io/tls`;

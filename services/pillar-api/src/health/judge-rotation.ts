@@ -8,6 +8,7 @@ const WARNINGS = new Set([
   'ChainMalformed',
   'CABundleExpired',
   'OtherSecretType',
+  'TargetCAOutdated',
 ]);
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);

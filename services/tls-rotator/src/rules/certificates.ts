@@ -259,6 +259,14 @@ function bundleFaults(bundle: readonly X509Certificate[]): Fault[] {
   return [{ check: 'ca-bundle', reason: `certificate ${noCa + 1} of the CA bundle is not a CA` }];
 }
 
+/** Whether a PEM bundle holds one of a PEM chain's certificates, or the issuer of one. */
+export function isTrustedBy(crt: string, bundle: string): boolean {
+  const cas = lenientCertificates(bundle);
+  return lenientCertificates(crt).some((one) =>
+    cas.some((ca) => ca.fingerprint256 === one.fingerprint256 || isIssuedBy(one, ca)),
+  );
+}
+
 function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   try {
     return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { makeCa } from '../../test/pki.ts';
 import type { KubeClient, Secret } from '../kube/client.ts';
 import { createSecretSync, type SyncJob, type SyncWatcher } from './sync.ts';
 import { type TargetView, viewOf } from './write-target.ts';
@@ -121,4 +123,38 @@ test('protects the existing certificate of a new target, but not that of a known
   assert.deepEqual(written, [{ namespace: 'known', outcome: 'updated' }]);
   assert.deepEqual(failures, [{ namespace: 'late', reason: 'drops wiki.test' }]);
   assert.deepEqual((await sync.run(job)).written, [{ namespace: 'late', outcome: 'updated' }]);
+});
+
+test('reports a target whose own ca.crt fit the previous certificate but not the new one', async () => {
+  await using dir = await tempDir('target-ca');
+  const [first, second, clients] = [
+    makeCa(dir.path, 'first'),
+    makeCa(dir.path, 'second'),
+    makeCa(dir.path, 'clients'),
+  ];
+  const base64 = (text: string) => Buffer.from(text).toString('base64');
+  const cas: Record<string, string> = {
+    own: first.cert,
+    both: first.cert + second.cert,
+    clients: clients.cert,
+  };
+  const secretOf = (namespace: string, data: Secret['data']): Secret => ({
+    metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
+    type: 'kubernetes.io/tls',
+    data: { ...data, 'ca.crt': base64(cas[namespace] ?? '') },
+  });
+  const { job, views } = clusterOf({ own: '', both: '', clients: '', none: '' });
+  const old = { 'tls.crt': base64(first.issue('old').cert) };
+  for (const namespace of job.selection.targets) views.set(namespace, viewOf(secretOf(namespace, old)));
+  const client = {
+    request: async (_method: string, path: string, { body }: { body: Secret }) =>
+      secretOf(path.split('/')[4] as string, body.data),
+  } as unknown as KubeClient;
+  const sync = createSecretSync(client, WATCHER, 1);
+  const data = { ...job.data, 'tls.crt': base64(second.issue('new').cert) };
+  for (const _pass of ['writes', 'finds nothing to write'])
+    assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, ['own']);
+  cas.own = second.cert;
+  views.set('own', viewOf(secretOf('own', data)));
+  assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, []);
 });

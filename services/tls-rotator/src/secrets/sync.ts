@@ -34,6 +34,8 @@ export type SyncResult = {
   written: readonly { namespace: string; outcome: 'updated' | 'created' }[];
   /** Targets whose type is not `kubernetes.io/tls`, which some ingress controllers ignore. */
   otherType: readonly { namespace: string; type: string }[];
+  /** The namespaces of the targets whose own `ca.crt` trusted an earlier certificate, but not the current one. */
+  outdatedCa: readonly string[];
 };
 
 export type SyncJob = {
@@ -60,6 +62,8 @@ type Memory = {
   contests: { changed: Contest; deleted: Contest };
   written: string | undefined;
   failure: Attempt | undefined;
+  /** A `ca.crt` that never fit the certificate has another purpose, such as checking clients. */
+  hasCaFit?: boolean;
 };
 
 /** A failed write. It is not retried before `retryAtMs` unless the source or the Secret changes. */
@@ -121,7 +125,7 @@ function createTally(job: SyncJob) {
     conflict(namespace: string, rival: string) {
       fail('conflict', namespace, `the older IngressTLS ${rival} manages this Secret`);
     },
-    result: (): SyncResult => ({
+    result: (): Omit<SyncResult, 'outdatedCa'> => ({
       counts,
       failures: shown(),
       needsConfirmation: failures.unconfirmed.length > 0,
@@ -248,7 +252,9 @@ export function createSecretSync(client: KubeClient, watcher: SyncWatcher, write
         const targets = new Set(job.selection.targets);
         for (const namespace of memory.keys()) if (!targets.has(namespace)) memory.delete(namespace);
       }
-      return result;
+      const isOutdated = (namespace: string) =>
+        memory.get(namespace)?.hasCaFit && job.targets.get(namespace)?.caFits === false;
+      return { ...result, outdatedCa: job.selection.targets.filter(isOutdated) };
     },
   };
 }
@@ -267,7 +273,9 @@ function findDue(
     mine = { contests: { changed: NO_CONTEST, deleted: NO_CONTEST }, written: undefined, failure: undefined };
     memory.set(namespace, mine);
   }
-  if (job.targets.get(namespace)?.hash === wanted) mine.written = wanted;
+  const seen = job.targets.get(namespace);
+  if (seen?.hash === wanted) mine.written = wanted;
+  if (seen?.caFits) mine.hasCaFit = true;
   const one = { namespace, wanted, mine, tally };
   return isSettled(job, one) ? undefined : one;
 }

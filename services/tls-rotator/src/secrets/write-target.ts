@@ -8,7 +8,7 @@ import {
   secretPath,
   undefinedIfNotFound,
 } from '../kube/client.ts';
-import { hashOf } from '../rules/certificates.ts';
+import { hashOf, isTrustedBy } from '../rules/certificates.ts';
 import { type Leaf, readLeaf } from '../rules/replacement.ts';
 
 /** The cached view of a Secret. It holds a hash instead of the data, so that no private key stays in memory. */
@@ -19,6 +19,8 @@ export type TargetView = {
   hash: string;
   /** Undefined if `tls.crt` does not contain a certificate. */
   leaf?: Leaf | undefined;
+  /** Whether the Secret's own `ca.crt` trusts its `tls.crt`. Undefined if it has no `ca.crt`. */
+  caFits?: boolean | undefined;
   immutable: boolean;
   /** The Secret's type, such as `kubernetes.io/tls`, which can never change. */
   type: string;
@@ -41,6 +43,16 @@ function leafOf(crt: string): Leaf | undefined {
   return last.leaf;
 }
 
+let lastFit = { crt: '', ca: '', fits: false };
+
+function caFits(crt: string, ca: string): boolean | undefined {
+  if (ca === '') return undefined;
+  const textOf = (base64: string) => Buffer.from(base64, 'base64').toString();
+  if (lastFit.crt !== crt || lastFit.ca !== ca)
+    lastFit = { crt, ca, fits: isTrustedBy(textOf(crt), textOf(ca)) };
+  return lastFit.fits;
+}
+
 export function viewOf(secret: Secret): TargetView {
   const { metadata, immutable, type, data } = secret;
   return {
@@ -48,6 +60,7 @@ export function viewOf(secret: Secret): TargetView {
     resourceVersion: metadata.resourceVersion,
     hash: dataHash({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
     leaf: leafOf(data?.['tls.crt'] ?? ''),
+    caFits: caFits(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
     immutable: immutable === true,
     type: type ?? 'Opaque',
     createdFor: metadata.annotations?.[CREATED_FOR],
