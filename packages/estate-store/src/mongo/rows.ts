@@ -248,12 +248,9 @@ export function createRows(tables: Tables, within: object) {
       return (await of('minions').findOne({ $and: all }, options)) !== null;
     },
     async findMinionKeys({ collections, limit = 0 }) {
-      const options = {
-        ...within,
-        hint: indexFor('minions', { collections }),
-        projection: { _id: 1 },
-        limit,
-      };
+      // Without a filter, MongoDB would log a warning for each hint, so a sort order selects the index.
+      const index = collections === undefined ? { sort: INDEX.minion } : { hint: INDEX.minionCollections };
+      const options = { ...within, ...index, projection: { _id: 1 }, limit };
       const found = await of('minions').find(filterOf('minions', { collections }), options).toArray();
       return found.map(({ _id }) => String(_id));
     },

@@ -58,8 +58,8 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
       ? writtenPidOf(mutation)
       : undefined;
     // Only a full pass can tell the health check that a failure is over.
-    if (pid === undefined || !last?.hasRecipes || last.isUnfinished) return askAt(0);
-    pids.add(pid);
+    if (pid === undefined || !last?.hasRecipes || last.isUnfinished) askAt(0);
+    else pids.add(pid);
     notices += 1;
   };
 

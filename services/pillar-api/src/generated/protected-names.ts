@@ -1,7 +1,7 @@
 // Stops other minions from getting a protected minion's certificate names, which would let them impersonate it.
 import { isIPv6, SocketAddress } from 'node:net';
 import { ColonnadeError, collectionEnv, minionEnv, minionTarget, parseEnv } from '@colonnade/contracts';
-import { type EstateStore, type MinionRecord, type ProtectionRecord } from '@colonnade/estate-store';
+import type { EstateStore, MinionRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import { ValueError } from '@colonnade/value';
 import { parseText } from '@colonnade/value/outline';
