@@ -24,11 +24,12 @@ rules:
   - level: None
     users: ["system:apiserver"]
   - level: Metadata
+    namespaces: ["default"]
     resources: [{ group: "", resources: ["secrets"] }]
   - level: Request
     resources: [{ group: "", resources: ["configmaps"], resourceNames: ["c3"] }]
   - level: RequestResponse
-    resources: [{ group: "" }, { group: "apiextensions.k8s.io" }]
+    resources: [{ group: "" }, { group: "apiextensions.k8s.io" }, { group: "authentication.k8s.io" }]
   - level: Metadata
 `;
 
@@ -62,6 +63,46 @@ async function useKube(kube: Kube): Promise<void> {
     body: '{"metadata":{"generation":123456789012345678901234567890}}',
   });
   await kube.call('DELETE', `${at}/c3`);
+}
+
+const PASSWORD = 'correct-horse-battery';
+const ENCODED = Buffer.from(PASSWORD).toString('base64');
+
+/** Sends a password and a token in every form that reaches the audit log, and returns the token. */
+async function useCredentials(kube: Kube): Promise<string> {
+  const secret = (name: string) =>
+    JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData: { key: PASSWORD } });
+  const shell = await kubectlFor(kube);
+  await shell(`
+    kubectl create namespace credentials
+    kubectl -n credentials create secret generic created --from-literal=key=${PASSWORD}
+    echo '${secret('applied')}' | kubectl -n credentials apply --validate=false -f -
+    echo '${secret('owned')}' | kubectl -n credentials apply --validate=false --server-side -f -
+    kubectl -n credentials get secrets`);
+  const at = '/api/v1/namespaces/credentials';
+  const patch = async (type: string, body: unknown, where = `${at}/secrets/created`) =>
+    (await kube.call('PATCH', where, { type: `application/${type}+json`, body: JSON.stringify(body) }))
+      .status;
+  assert.deepEqual(
+    [
+      await patch('merge-patch', { stringData: { second: PASSWORD }, data: { gone: null } }),
+      await patch('strategic-merge-patch', { stringdata: { misspelled: PASSWORD } }),
+      await patch('json-patch', [{ op: 'add', path: '/data/third', value: ENCODED }]),
+      await patch('json-patch', [{ op: 'add', path: '/stringData', value: { fourth: PASSWORD } }]),
+      // The error quotes the whole Secret, even at the Metadata level.
+      await patch('merge-patch', { data: { key: 'not base64' } }),
+      (await kube.call('POST', '/api/v1/namespaces/default/secrets', { body: secret('quiet') })).status,
+      await patch('merge-patch', { data: { other: '!' } }, '/api/v1/namespaces/default/secrets/quiet'),
+    ],
+    [200, 200, 200, 200, 422, 201, 422],
+  );
+  await kube.call('GET', `${at}/secrets`);
+  await kube.call('DELETE', `${at}/secrets`);
+  await kube.call('POST', `${at}/serviceaccounts`, { body: { metadata: { name: 'robot' } } });
+  const { value } = await kube.call('POST', `${at}/serviceaccounts/robot/token`, { body: { spec: {} } });
+  const { token } = (value as { status: { token: string } }).status;
+  await kube.call('POST', '/apis/authentication.k8s.io/v1/tokenreviews', { body: { spec: { token } } });
+  return token;
 }
 
 const LIMIT = { limitMs: 120_000, everyMs: 250 };
@@ -153,6 +194,36 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
     assert.equal(await find('--cluster', 'staging'), '');
   });
 
+  test('credentials are masked wherever the API server puts them, and the rest of the event stays', async () => {
+    const token = await useCredentials(kube);
+    await waitFor(
+      'the last event',
+      async () => /ResponseComplete/u.test(await find('--resource', 'tokenreviews')),
+      LIMIT,
+    );
+    const [sent, kept] = [await readFile(kube.auditLog, 'utf8'), await readLines(sink.logPath)];
+    for (const credential of [PASSWORD, ENCODED, token]) {
+      assert.ok(sent.includes(credential));
+      assert.deepEqual(
+        kept.filter((line) => line.includes(credential)),
+        [],
+      );
+    }
+    for (const rest of [
+      '{"data":{"gone":null},"stringData":{"second":"*******"}}',
+      '[{"op":"add","path":"/data/third","value":"*******"}]',
+      '"kubectl.kubernetes.io/last-applied-configuration":"*******"',
+      '"username":"system:serviceaccount:credentials:robot"',
+      '"type":"Opaque"',
+      'secrets is forbidden',
+    ])
+      assert.ok(
+        kept.some((line) => line.includes(rest)),
+        rest,
+      );
+    assert.deepEqual(await sink.deadLetters(), []);
+  });
+
   test('an import restores the events that it dropped while the ingest endpoint was down', async () => {
     await running[Symbol.asyncDispose]();
     const create = (name: string) =>
@@ -241,9 +312,11 @@ function read(line: string): ValueObject {
   return normalise(parseLoosely(line), 500) as ValueObject;
 }
 
-/** Serializes an event without the annotations that audit-sink adds. */
+/** Serializes an event without the annotations that audit-sink adds, and without the parts that it may mask. */
 function shown(event: ValueObject): string {
   const { annotations, ...rest } = event;
+  if (/\/(?:secrets|token|tokenreviews)\b/u.test(String(event.requestURI)))
+    for (const part of ['requestObject', 'responseObject', 'responseStatus']) delete rest[part];
   const {
     'colonnade/normalised': _mark,
     'colonnade/cluster': _cluster,

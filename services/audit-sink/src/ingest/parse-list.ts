@@ -3,6 +3,7 @@ import { readEvent, sliceItems } from '@colonnade/audit-log';
 import { truncateEvent } from '@colonnade/audit-webhook';
 import { AUDIT_CLUSTER, ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
 import { canonicalBytes, parseValue, type Value, ValueError, type ValueObject } from '@colonnade/value';
+import { isObject, maskCredentials } from './mask-credentials.ts';
 import type { SlimList } from './slim-list.ts';
 
 const INTEGER = /^-?(?:0|[1-9]\d*)$/u;
@@ -116,7 +117,7 @@ function ingestItem(item: Value, marks: ValueObject, isSlimmed: boolean): Ingest
   }
   const annotations = { ...(isObject(item.annotations) ? item.annotations : {}), ...marks };
   const event: ValueObject = { kind: 'Event', apiVersion: 'audit.k8s.io/v1', ...item, annotations };
-  let payload = canonicalBytes(event);
+  let payload = canonicalBytes(maskCredentials(event));
   if (isSlimmed || payload.length > MAX_EVENT_BYTES) payload = truncateEvent(payload);
   if (payload.length > MAX_EVENT_BYTES) {
     const detail = `over ${MAX_EVENT_BYTES} bytes without its bodies`;
@@ -124,8 +125,4 @@ function ingestItem(item: Value, marks: ValueObject, isSlimmed: boolean): Ingest
   }
   const read = readEvent(payload);
   return read.ok ? { ok: true, payload } : { ok: false, payload, reason: read.reason, detail: read.detail };
-}
-
-function isObject(value: Value | undefined): value is ValueObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
