@@ -18,6 +18,7 @@ export {
   type Keyring,
   type KeyringOptions,
   type KeyVersion,
+  MAX_NOTICE_MS,
   openKeyring,
   USES_LIMIT,
   USES_PER_BYTE,

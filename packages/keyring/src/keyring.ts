@@ -39,9 +39,11 @@ export type Keyring = Keys & {
   isMoved(): boolean;
   /**
    * Creates the next version, which becomes active once every replica has had time to load it.
+   * @param noticeMs an additional delay of at most `MAX_NOTICE_MS`. A rotation without one overtakes such a version,
+   * because it may be the response to a leak
    * @throws ColonnadeError `conflict` if a new version is already pending, or `unavailable`
    */
-  rotate(): Promise<KeyVersion>;
+  rotate(noticeMs?: number): Promise<KeyVersion>;
   /**
    * Bars older versions from decrypting. Lowering the minimum lets them decrypt again.
    * @throws ColonnadeError `bad_request`, `not_found`, `conflict`, `unavailable`
@@ -88,6 +90,9 @@ export type KeyringOptions = {
  */
 const MAX_PENDING_MS = 3_600_000;
 
+/** The longest that a version is published in addition to `prepublishMs`. */
+export const MAX_NOTICE_MS = 3_600_000;
+
 /**
  * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
  * exactly one creates it.
@@ -126,6 +131,13 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       );
     return viewVersion(decision.version) as KeyVersion;
   };
+  const isRotating = (noticeMs: number): boolean => {
+    if (noticeMs > 0) return isNextWaiting(files(), nowMs(), farMs + MAX_NOTICE_MS);
+    const mayOvertake = (one: VersionFile) =>
+      one.active_from_ms > nowMs() && one.active_from_ms - one.created_at_ms > prepublishMs;
+    const others = files().filter((one) => !mayOvertake(one));
+    return isNextWaiting(others, nowMs(), farMs);
+  };
   const make = (version: number, activeFromMs: number, given?: Kek) =>
     stored.make(version, { nowMs: nowMs(), activeFromMs }, given);
 
@@ -161,9 +173,9 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     },
     versions: view,
     minVersion: () => log.rules().minVersion,
-    ageMs: () => (stored.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), farMs)),
+    ageMs: () => (stored.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), farMs + MAX_NOTICE_MS)),
     isMoved: stored.isMoved,
-    async rotate() {
+    async rotate(noticeMs = 0) {
       await refresh();
       const next = Math.max(...files().map(({ version }) => version)) + 1;
       if (stored.isMoved())
@@ -171,7 +183,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
           'conflict',
           `the key ${name} is now encrypted with another root key: rotate on a replica that has the new root key, and restart this replica with it`,
         );
-      if (isNextWaiting(files(), nowMs(), farMs) || !(await make(next, nowMs() + prepublishMs)))
+      if (isRotating(noticeMs) || !(await make(next, nowMs() + prepublishMs + noticeMs)))
         throw new ColonnadeError(
           'conflict',
           `the key ${name} is being rotated: wait until its next version is active`,

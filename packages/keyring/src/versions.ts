@@ -59,12 +59,13 @@ export function statesOf(
   nowMs: number,
   ended: { has(version: number): boolean },
 ): Map<number, KeyState> {
-  const active = activeOf(versions, nowMs)?.version;
+  const active = activeOf(versions, nowMs)?.version ?? 0;
   return new Map(
     versions.map((one) => {
       if (one.destroyed_at_ms !== null || ended.has(one.version)) return [one.version, 'destroyed'];
       if (one.version === active) return [one.version, 'active'];
-      return [one.version, one.active_from_ms > nowMs ? 'prepublished' : 'retired'];
+      // A version that a later one has overtaken never becomes active.
+      return [one.version, one.version > active ? 'prepublished' : 'retired'];
     }),
   );
 }

@@ -83,3 +83,10 @@ test('a slow clock never retracts an event', () => {
   assert.deepEqual(behind.ids, []);
   assert.deepEqual(look(behind.published, [version(1), version(2, { state: 'active' })]).ids, []);
 });
+
+test('a version that was overtaken is retired without being activated', () => {
+  const overtaken = version(2, { active_from_ms: 5000 });
+  const { events } = look(start.published, [version(1), overtaken, version(3, { state: 'active' })]);
+  const types = events.filter(({ id }) => id.startsWith('pillars.2.')).map(({ type }) => type.split('.')[2]);
+  assert.deepEqual(types, ['rotated', 'retired']);
+});

@@ -118,8 +118,10 @@ export function eventsSince(
   const after = versions.map((version) => {
     const is = publishedStateOf(version, nowMs);
     const was = before.get(version.version);
-    if (published !== undefined)
-      events.push(...stepsOf(was, is).map((type) => versionEvent(type, keyring, version, was, nowMs)));
+    const steps = published === undefined ? [] : stepsOf(was, is);
+    for (const type of steps)
+      if (type !== 'key.activated' || !isOvertaken(version, versions))
+        events.push(versionEvent(type, keyring, version, was, nowMs));
     return isBehind(was, is) ? was : is;
   });
   events.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
@@ -132,6 +134,11 @@ export function eventsSince(
     events,
     published: { format, name: keyring.name, number, min_version: minVersion, versions: after },
   };
+}
+
+/** Whether a later version became active first, so that this one never did. */
+function isOvertaken({ version, active_from_ms }: KeyVersion, versions: readonly KeyVersion[]): boolean {
+  return versions.some((one) => one.version > version && one.active_from_ms < active_from_ms);
 }
 
 function publishedStateOf(

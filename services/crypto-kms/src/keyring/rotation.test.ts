@@ -78,3 +78,40 @@ test('does nothing automatically that cannot be audited', async () => {
   const next = await openKeyring(options);
   await assert.rejects(next.undestroy(1), { code: 'conflict', message: /is gone/u });
 });
+
+const [MINUTE_MS, HOUR_MS, MONTH_MS] = [60_000, 3_600_000, 30 * 86_400_000];
+
+async function scheduleIdentityKey(dir: string) {
+  const clock = { ms: 1_800_000_000_000 };
+  const nowMs = () => clock.ms;
+  const state = folderState(dir);
+  const keyring = await openKeyring({ state, name: 'identity', root, prepublishMs: MINUTE_MS, nowMs });
+  const statesAfter = async (ms: number) => {
+    clock.ms += ms;
+    await maintainKey({ ...silent, keyring, maxAgeMs: MONTH_MS, isPublic: true });
+    return keyring.versions().map((one) => one.state);
+  };
+  return { keyring, statesAfter };
+}
+
+test('publishes a scheduled signing key an hour ahead, without making the old one last longer', async () => {
+  await using dir = await tempDir('rotation');
+  const { statesAfter } = await scheduleIdentityKey(dir.path);
+  assert.deepEqual(await statesAfter(MONTH_MS - HOUR_MS - 1), ['active']);
+  assert.deepEqual(await statesAfter(1), ['active', 'prepublished']);
+  assert.deepEqual(await statesAfter(HOUR_MS), ['active', 'prepublished']);
+  assert.deepEqual(await statesAfter(MINUTE_MS), ['retired', 'active']);
+});
+
+test('an overdue signing key is rotated once, and a manual rotation overtakes it', async () => {
+  await using dir = await tempDir('rotation');
+  const { keyring, statesAfter } = await scheduleIdentityKey(dir.path);
+  await statesAfter(2 * MONTH_MS);
+  assert.deepEqual(await statesAfter(0), ['active', 'prepublished']);
+  await keyring.rotate();
+  await assert.rejects(keyring.rotate(), { code: 'conflict' });
+  assert.deepEqual(await statesAfter(MINUTE_MS), ['retired', 'retired', 'active']);
+  await keyring.setMinVersion(3);
+  assert.deepEqual(await statesAfter(2 * HOUR_MS), ['retired', 'retired', 'active']);
+  assert.equal(keyring.find('identity-v2'), undefined);
+});

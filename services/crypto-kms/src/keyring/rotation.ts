@@ -1,7 +1,7 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
-import { versionRef } from '@colonnade/keyring';
+import { MAX_NOTICE_MS, versionRef } from '@colonnade/keyring';
 import { auditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
@@ -15,6 +15,8 @@ export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
   /** The age at which the key is rotated. If undefined, it is only rotated manually. */
   maxAgeMs: number | undefined;
+  /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
+  isPublic?: boolean;
   /** Audits each action. An action that can't be audited doesn't run. */
   record: RecordOwnAct;
   onRotated: (version: KeyVersion) => void;
@@ -37,8 +39,11 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     const erased = await keyring.eraseDue((version, erase) => record('erase', version, erase));
     for (const version of erased) onErased(version);
     const ageMs = keyring.ageMs();
-    if (maxAgeMs === undefined || ageMs === undefined || ageMs < maxAgeMs) return;
-    onRotated(await record('rotate', undefined, () => keyring.rotate()));
+    if (maxAgeMs === undefined || ageMs === undefined) return;
+    // Rotate early, so that the notice doesn't extend the life of the active version.
+    const noticeMs = options.isPublic ? Math.min(MAX_NOTICE_MS, Math.floor(maxAgeMs / 2)) : 0;
+    if (ageMs < maxAgeMs - noticeMs) return;
+    onRotated(await record('rotate', undefined, () => keyring.rotate(noticeMs)));
   } catch (thrown) {
     const error = toColonnadeError(thrown);
     // A conflict means that another replica got there first. The next round loads its version.
