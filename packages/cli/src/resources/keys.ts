@@ -14,6 +14,9 @@ const versionBody = (given: { args: { version: string } }) => ({
   version: BigInt(countOf('version', given.args.version)),
 });
 
+const RELOAD_KEYS =
+  'warning: other systems that verify identities, such as OpenBao, may keep accepting the blocked versions. Make them reload their keys, or restart them.';
+
 /** The key commands, listed in the order they are typically used. */
 export const KEYS = [
   apiCommand('key list', {
@@ -49,9 +52,9 @@ export const KEYS = [
   }),
   defineCommand({
     path: 'key rewrap',
-    summary: 're-encrypt all stored secrets with the active version of a key',
+    summary: 're-encrypt all stored secrets with the newest version of a key',
     details:
-      'A rewrap changes only the encryption, so it causes no new version, event, ETag or refresh. It runs in the background and starts automatically after a rotation. Exits with code 8 if a secret cannot be decrypted.',
+      'A rewrap changes only the encryption, so it causes no new version, event, ETag or refresh. It runs in the background and starts automatically after a rotation. If a new version is not active yet, it waits for that version. Exits with code 8 if a secret cannot be decrypted.',
     args: { name: { help: 'key: pillars' } },
     options: {
       wait: { help: 'wait for it to finish, showing progress' },
@@ -66,6 +69,10 @@ export const KEYS = [
       let now = await session
         .api()
         .call(status ? 'GET /keys/:name/rewrap' : 'POST /keys/:name/rewrap', { params: { name } });
+      if (now.pending !== undefined)
+        session.out.note(
+          `The rewrap can start once ${now.pending.kid} is active, at ${now.pending.active_from}.`,
+        );
       if (wait && !status) now = await waitForEnd(session, name, now);
       await show(session, now, rewrapFields);
       return wait && now.state === 'idle' && now.left !== 0n ? EXIT.differs : EXIT.ok;
@@ -83,8 +90,10 @@ export const KEYS = [
     asks: (of) => `block the versions of ${of.name} below ${of.version}, and allow all later versions`,
     calls: 'POST /keys/:name/min-version',
     body: versionBody,
-    shows: (session, _, given) =>
-      show(session, { name: given.args.name, min_version: versionBody(given).version }, allFields),
+    async shows(session, { items }, given) {
+      await show(session, { name: given.args.name, min_version: versionBody(given).version }, allFields);
+      if (items.some(({ purpose, opens }) => purpose === 'sign' && !opens)) session.out.note(RELOAD_KEYS);
+    },
   }),
   apiCommand('key destroy', {
     summary: 'destroy a version of a key; it is erased a week later',
@@ -122,6 +131,6 @@ async function waitForEnd(session: Session, name: string, begun: Rewrap): Promis
   return now;
 }
 
-function rewrapFields({ run, ...rest }: Rewrap) {
+function rewrapFields({ run, pending: _, ...rest }: Rewrap) {
   return allFields({ ...rest, ...run, kid: rest.kid });
 }

@@ -29,7 +29,8 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'inventory send': ({ id }, { state }) => `Saved the inventory of ${id}, which is ${state}`,
   'key destroy': ({ name, version }) => `Destroyed version ${version} of key ${name}`,
   'key min-version': ({ name, version }) => `The minimum version of key ${name} is now ${version}`,
-  'key rotate': (_, { kid, state }) => `Created key version ${kid}, which is ${state}`,
+  'key rotate': (_, { kid, active_from }) =>
+    `Created key version ${kid}, which takes effect at ${active_from}`,
   'key undestroy': ({ name, version }) => `Restored version ${version} of key ${name}`,
   'master delete': ({ id }) => `Deleted master ${id}`,
   'master set': ({ id }, { envs, on_unknown_minion }) =>

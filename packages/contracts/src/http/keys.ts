@@ -38,8 +38,10 @@ export const zRewrapView = z.strictObject({
   state: z.enum(['idle', 'running']),
   /** The active version. */
   kid: z.string(),
-  /** The number of values that still use older versions. */
+  /** The number of values that still use versions older than the active one, or than `pending`. */
   left: int({ min: 0 }),
+  /** The version that a rotation is about to activate. A run doesn't finish before then. */
+  pending: z.strictObject({ kid: z.string(), active_from: zTime }).optional(),
   /** The current or most recent run, or null if there has been none. */
   run: z
     .strictObject({
@@ -79,7 +81,8 @@ export const KEY_OPERATIONS = [
     example: { params: { name: 'pillars' } },
   }),
   operation('POST /keys/:name/rewrap', {
-    summary: 'Rewraps all stored secrets with the active version of a key, in the background',
+    summary:
+      'Rewraps all stored secrets with the newest version of a key once it is active, in the background',
     permission: 'key:write',
     scope: 'estate',
     answer: zRewrapView,

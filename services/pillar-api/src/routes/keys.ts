@@ -1,9 +1,10 @@
 import { ColonnadeError, kmsSetMinVersion, quantity } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { closeInStep } from '../secrets/rewrap/close-in-step.ts';
-import { findKey, type Key, sealsValues } from '../secrets/rewrap/plan.ts';
+import { findKey, type Key, pendingVersion, sealsValues } from '../secrets/rewrap/plan.ts';
 import type { Parts } from './parts.ts';
 import { viewKeyVersion, viewRewrap } from './views.ts';
 
@@ -64,13 +65,15 @@ function idOf({ name, version }: { name: string; version: number }): string {
 }
 
 /** @throws ColonnadeError `conflict` if this would bar a version that still encrypts or signs */
-function checkBarred({ versions }: Key, least: number): void {
-  const sealing = versions.find(
+function checkBarred(key: Key, least: number): void {
+  const sealing = key.versions.find(
     ({ version, state }) => version < least && state !== 'retired' && state !== 'destroyed',
   );
   if (sealing === undefined) return;
   const why = `version ${sealing.version} is ${sealing.state}, and cannot be barred`;
-  throw new ColonnadeError('conflict', why);
+  const next = pendingVersion(key, Date.now());
+  const when = next && `version ${next.version} becomes active, at ${viewTime(next.active_from_ms)}`;
+  throw new ColonnadeError('conflict', when === undefined ? why : `${why} until ${when}`);
 }
 
 /** @throws ColonnadeError `conflict` if values are stored under this version, or still could be */

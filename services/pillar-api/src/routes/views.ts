@@ -161,13 +161,14 @@ export function viewKeyVersion(
   };
 }
 
-export function viewRewrap({ key, kid, left, run }: RewrapStatus): z.output<typeof zRewrapView> {
+export function viewRewrap({ key, kid, left, pending, run }: RewrapStatus): z.output<typeof zRewrapView> {
   const isRunning = run !== undefined && run.finishedAtMs === undefined;
   return {
     name: key.name,
     state: isRunning ? 'running' : 'idle',
     kid,
     left,
+    ...(pending && { pending: { kid: pending.kid, active_from: viewTime(pending.active_from_ms) } }),
     run:
       run === undefined
         ? null

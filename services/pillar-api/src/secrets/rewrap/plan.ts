@@ -25,6 +25,16 @@ export function activeKid({ versions }: Key): string | undefined {
   return versions.find(({ state }) => state === 'active')?.kid;
 }
 
+/** A version that was created further in the future than this comes from a wrong clock, so nothing waits for it. */
+const WRONG_CLOCK_MS = 3_600_000;
+
+/** Returns the version that is about to become active, if a rotation is under way. */
+export function pendingVersion({ versions }: Key, nowMs: number): Key['versions'][number] | undefined {
+  return versions.findLast(
+    ({ state, created_at_ms }) => state === 'prepublished' && created_at_ms <= nowMs + WRONG_CLOCK_MS,
+  );
+}
+
 /** Returns the retired versions that can still decrypt and are still used by stored values. */
 export function kidsToRewrap(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
   return key.versions

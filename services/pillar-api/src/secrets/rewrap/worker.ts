@@ -12,6 +12,7 @@ import {
   isDue,
   type Key,
   kidsToRewrap,
+  pendingVersion,
   sealsValues,
 } from './plan.ts';
 import { rewrapAll } from './run.ts';
@@ -23,9 +24,15 @@ export type RewrapSettings = {
   runMs: number;
 };
 
-export type RewrapStatus = { key: Key; kid: string; left: number; run: RewrapProgress | undefined };
+export type RewrapStatus = {
+  key: Key;
+  kid: string;
+  left: number;
+  pending: Key['versions'][number] | undefined;
+  run: RewrapProgress | undefined;
+};
 
-/** Moves stored values to the active key version. */
+/** Moves stored values to the active key version. During a rotation, a run waits for the new version. */
 export type Rewrap = {
   /**
    * Whether a run was requested, was left unfinished, or is due on schedule.
@@ -78,8 +85,10 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
         'not_found',
         `the key ${name} is used only for signing: there is nothing to rewrap`,
       );
-    const left = countLeft(key, await store.countKeyUse());
-    return { key, kid: activeKid(key) ?? '', left, run: await store.readRewrap() };
+    const [kid, pending] = [activeKid(key) ?? '', pendingVersion(key, Date.now())];
+    const use = await store.countKeyUse();
+    const left = countLeft(key, use) + (pending === undefined ? 0 : (use.get(kid) ?? 0));
+    return { key, kid, left, pending, run: await store.readRewrap() };
   };
   return {
     async isDue() {
@@ -88,7 +97,7 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
       const isTime = settings.runMs > 0 && performance.now() - lookedMs >= settings.runMs;
       if (!isAsked && !isTime) return false;
       lookedMs = performance.now();
-      dueKey = (await deps.kms.listKeys(startCall(BUDGET_MS))).find(sealsValues);
+      dueKey = await readSettledKey(deps.kms);
       return dueKey !== undefined;
     },
     async run(round) {
@@ -111,6 +120,12 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
       return { ...now, run };
     },
   };
+}
+
+/** Returns the key that encrypts values, unless it is being rotated. */
+async function readSettledKey(kms: Deps['kms']): Promise<Key | undefined> {
+  const key = (await kms.listKeys(startCall(BUDGET_MS))).find(sealsValues);
+  return key && pendingVersion(key, Date.now()) === undefined ? key : undefined;
 }
 
 /**
@@ -140,7 +155,7 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
   const kid = activeKid(key) ?? '';
   const isUnfinished = last !== undefined && last.finishedAtMs === undefined;
   if (!isUnfinished && !isDue(last, kid, left)) return;
-  const begun = isUnfinished ? last : newRun(key, 'pillar-api', left);
+  const begun = isUnfinished ? { ...last, kid } : newRun(key, 'pillar-api', left);
   await store.writeRewrap(begun);
   const span = deps.auditor.begin(describe(begun));
   // Values written during one pass are picked up by the next.
@@ -150,6 +165,9 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
     run = await rewrapAll(kidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
   }
   if (signal.aborted) return;
+  // If the key was rotated meanwhile, leave the run unfinished, so that it continues with the new version.
+  const latest = await readSettledKey(deps.kms);
+  if (latest === undefined || activeKid(latest) !== kid) return;
   const leftNow = countLeft(key, await store.countKeyUse());
   const ended = { ...run, left: leftNow, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
   await store.writeRewrap(ended);

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stackForTests } from '../../../test/support/stack.ts';
+import { bundledCli, environmentOf } from './support.ts';
+
+test('the procedure for a leaked key works when it is pasted without a pause', async () => {
+  await using world = await stackForTests({ env: { KMS_KEY_PREPUBLISH_S: '5', REWRAP_RUN_MS: '0' } });
+  await using cli = await bundledCli(environmentOf(world));
+  const run = async (line: string) => {
+    const { code, stdout, stderr } = await cli.pipe([...line.split(' '), '--json']);
+    assert.equal(code, 0, `${line}: ${stderr}`);
+    return { ...JSON.parse(stdout), stderr };
+  };
+  const secret = { tgt_type: 'root', name: 'password', value: 'correct horse', is_secret: true };
+  assert.equal((await world.api.call('POST', '/pillars', secret)).status, 201);
+
+  await run('key rotate identity');
+  await run('key rotate pillars');
+  const { left: stored } = await run('key rewrap pillars --status');
+  assert.ok(stored > 0);
+  const { kid, left, pending, run: done } = await run('key rewrap pillars --wait');
+  assert.deepEqual([kid, left, pending, done.kid, done.rewrapped], ['pillars-v2', 0, undefined, kid, stored]);
+  assert.equal((await run('key min-version pillars 2 --yes')).stderr, '');
+  assert.match((await run('key min-version identity 2 --yes')).stderr, /OpenBao.*reload/u);
+});
