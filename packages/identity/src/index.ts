@@ -1,5 +1,5 @@
 export { ISSUER_TIMEOUT_MS, quoteIssuer } from './issuer-fetch.ts';
-export { OIDC_ALGORITHMS, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
+export { OIDC_ALGORITHMS, refuseToken, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
 export { findIssuerFault, type IssuerFaults, issuersOf, withIssuerVitals } from './issuer-watch.ts';
 export { proveKey, publicKeyOf, ruleOfKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';

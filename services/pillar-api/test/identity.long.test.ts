@@ -177,6 +177,24 @@ describe('workload identities', () => {
     assertProblem(await renew({}, next.token), 401, 'unauthorized');
   });
 
+  test('a token for another audience can have the type JWT, and is rejected here', async () => {
+    const { token } = identityOf(await newTask());
+    const renew = (body: object, bearer = token) => sendPlain(as(bearer), 'POST', '/identity/renew', body);
+    const issue = async (body: object) => (plain(await renew(body)) as Identity).token;
+    const typed = await issue({ audience: 'kubernetes', type: 'JWT' });
+    const headers = [typed, await issue({ audience: 'kubernetes' })].map(decodeProtectedHeader);
+    assert.deepEqual(
+      headers.map(({ alg, typ }) => `${alg} ${typ}`),
+      ['EdDSA JWT', 'EdDSA colonnade-workload+jwt'],
+    );
+    for (const url of ['/identity', '/identity/pillars', '/whoami', '/pillars'])
+      assertProblem(await as(typed).send('GET', url), 401, 'unauthorized');
+    assertProblem(await renew({}, typed), 401, 'unauthorized');
+    assertProblem(await renew({ type: 'JWT' }), 422, 'unprocessable');
+    assertProblem(await renew({ type: 'JWT', audience: 'colonnade' }), 403, 'kms_refused');
+    assertProblem(await renew({ type: 'at+jwt', audience: 'kubernetes' }), 422, 'unprocessable', 'type');
+  });
+
   test('rejects a token that is forged, truncated, duplicated or someone else’s', async () => {
     const { token } = identityOf(await newTask());
     const [header = '', payload = '', signature = ''] = token.split('.');

@@ -1,7 +1,13 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zHostSecret } from '../identity/host-keys.ts';
-import { ENROLMENT_LIFETIME_MAX_S, zAudience, zWorkload, zWorkloadAlgorithm } from '../identity/workload.ts';
+import {
+  ENROLMENT_LIFETIME_MAX_S,
+  zAudience,
+  zWorkload,
+  zWorkloadAlgorithm,
+  zWorkloadTokenType,
+} from '../identity/workload.ts';
 import { zMinionId, zTaskId, zTgtType } from '../names.ts';
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
@@ -30,6 +36,7 @@ export const zIdentityRenew = z
   .strictObject({
     audience: zAudience.optional(),
     algorithm: zWorkloadAlgorithm.optional(),
+    type: zWorkloadTokenType.optional(),
     minion: zMinionId.optional(),
     task: zTaskId.optional(),
   })
@@ -88,6 +95,7 @@ export const IDENTITY_OPERATIONS = [
     fields: {
       audience: 'Audience of the new token. Default: Colonnade.',
       algorithm: 'Signature algorithm for another audience. Default: `EdDSA`.',
+      type: 'The `typ` header. `JWT` needs another audience. Default: `colonnade-workload+jwt`.',
       minion: 'The minion that gets the token. Only a master may set it.',
       task: 'For masters only: a task from `GET /identity/tasks`. Its `identity` block sets the audience and algorithm.',
     },

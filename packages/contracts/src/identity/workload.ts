@@ -12,6 +12,9 @@ import { HOST_KEY, zHostSecret, zPlatformTrust } from './host-keys.ts';
  * 3.11).
  */
 export const WORKLOAD_TOKEN_TYP = 'colonnade-workload+jwt';
+/** Some verifiers accept only the type `JWT`, which is only for other audiences. */
+export const zWorkloadTokenType = z.enum([WORKLOAD_TOKEN_TYP, 'JWT'], `must be ${WORKLOAD_TOKEN_TYP} or JWT`);
+export type WorkloadTokenType = z.output<typeof zWorkloadTokenType>;
 /** The `aud` claim of a token for Colonnade itself, which accepts no other audience. */
 export const WORKLOAD_AUDIENCE = 'colonnade';
 /** The maximum lifetime of a token. A workload that runs longer must renew its token. */
@@ -182,6 +185,7 @@ export const kmsRenewWorkload = defineEndpoint({
     token: zWorkloadToken,
     audience: zAudience.optional(),
     algorithm: zWorkloadAlgorithm.optional(),
+    type: zWorkloadTokenType.optional(),
     minion: zMinionId.optional(),
   }),
   response: zIssued,

@@ -78,7 +78,7 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
 
 /** A workload needs only its current token to renew it, but a task that has ended can't renew. */
 function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
-  return route(kmsRenewWorkload, async ({ token, audience, algorithm, minion }, call) => {
+  return route(kmsRenewWorkload, async ({ token, minion, ...form }, call) => {
     const begin = (user: Parameters<Trail['begin']>[0]['user'], objectRef?: ObjectRef) =>
       trail.begin({
         verb: 'renew',
@@ -92,19 +92,24 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
     const { workload, sid, gen } = identity;
     return audited(begin(userOf(identity), refOf(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
-      checkAudience({ audience, algorithm }, audiences);
+      checkAudience(form, audiences);
       return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
+        ...form,
         sid,
-        audience,
-        algorithm,
         gen,
       });
     });
   });
 }
 
-/** @throws ColonnadeError `forbidden` for an audience that is not allowed, `unprocessable` for RS256 without an audience */
-export function checkAudience({ audience, algorithm }: IssueOptions, allowed: readonly string[]): void {
+/**
+ * @throws ColonnadeError `forbidden` for an audience that is not allowed, `unprocessable` for RS256 or the type JWT
+ * without an audience
+ */
+export function checkAudience({ audience, algorithm, type }: IssueOptions, allowed: readonly string[]): void {
+  if (audience === undefined && type === 'JWT') {
+    throw new ColonnadeError('unprocessable', 'type: JWT needs an audience');
+  }
   if (audience === undefined && algorithm === 'RS256') {
     throw new ColonnadeError('unprocessable', 'algorithm: RS256 needs an audience');
   }

@@ -10,6 +10,7 @@ import {
   WORKLOAD_TOKEN_TYP,
   type Workload,
   type WorkloadAlgorithm,
+  type WorkloadTokenType,
   workloadSubject,
   zWorkload,
 } from '@colonnade/contracts';
@@ -28,6 +29,7 @@ export type IssueOptions = {
   /** Defaults to Colonnade's own audience. */
   audience?: string | undefined;
   algorithm?: WorkloadAlgorithm | undefined;
+  type?: WorkloadTokenType | undefined;
   /** The `gen` of the token being renewed. Defaults to the active key version. */
   gen?: number | undefined;
 };
@@ -66,14 +68,14 @@ export function createWorkloadTokens(parts: {
   return {
     issuer,
     async issue(workload, options = {}) {
-      const { sid, audience, algorithm = 'EdDSA' } = options;
+      const { sid, audience, algorithm = 'EdDSA', type = WORKLOAD_TOKEN_TYP } = options;
       const now = nowS();
       const exp = now + WORKLOAD_LIFETIME_S;
       const { alg, kid, privateKey, version } = await keys.signer(algorithm);
       const { gen = version } = options;
       const jti = randomUUID();
       const token = await new SignJWT({ colonnade: workload, gen, ...(sid === undefined ? {} : { sid }) })
-        .setProtectedHeader({ alg, kid, typ: WORKLOAD_TOKEN_TYP })
+        .setProtectedHeader({ alg, kid, typ: type })
         .setIssuer(issuer)
         .setSubject(workloadSubject(workload))
         .setAudience(audience ?? WORKLOAD_AUDIENCE)

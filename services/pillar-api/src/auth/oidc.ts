@@ -4,11 +4,13 @@ import {
   isSafeUrl,
   type SignInIdentity,
   type SignInSettings,
+  zWorkload,
 } from '@colonnade/contracts';
 import {
   createIssuerKeys,
   type HeldRoles,
   readGroupRoles,
+  refuseToken,
   rolesOfClaims,
   type TokenWording,
   userNameIn,
@@ -80,6 +82,8 @@ function createOidc(options: OidcOptions): Oidc {
     groupRoles: options.groupRoles,
     async verify(token, nowMs) {
       const claims = await verifyIssuerToken(token, keys, { ...rules, currentDate: new Date(nowMs) }, WORDS);
+      // A workload can ask for the plain type JWT, so the header doesn't tell its token from a user's.
+      if (zWorkload.safeParse(claims.colonnade).success) throw refuseToken(WORDS, 'it belongs to a workload');
       const sub = userNameIn(claims, options.subClaim, WORDS);
       const subject = typeof claims.sub === 'string' && claims.sub !== '' ? claims.sub : sub;
       const name = options.nameClaim === undefined ? undefined : claims[options.nameClaim];
