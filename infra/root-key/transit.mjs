@@ -12,7 +12,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 
 const LIMIT_MS = 10_000;
-/** Renewing must leave time for the rest, because crypto-kms waits only 30 seconds. */
+/** Renewing or revoking must leave time for the rest, because crypto-kms waits only 30 seconds. */
 const RENEW_LIMIT_MS = 4000;
 const WARNING_S = 14 * 86_400;
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
@@ -61,7 +61,7 @@ async function call(where, body, token, limitMs = LIMIT_MS) {
       );
     throw new Error(`${BAO_ADDR} did not answer: ${thrown.cause?.message ?? thrown.message}`);
   });
-  if (response.ok) return await response.json();
+  if (response.ok) return response.status === 204 ? {} : await response.json();
   const { status } = response;
   const answer = (await response.text()).trim().slice(0, 200);
   throw Object.assign(new Error(`${where} answered ${status}: ${answer}`), { status });
@@ -76,11 +76,24 @@ function adviseOn({ status }, verb) {
 }
 
 async function signIn() {
-  if (BAO_TOKEN_FILE) return await readText(BAO_TOKEN_FILE);
+  if (BAO_TOKEN_FILE) return { client_token: await readText(BAO_TOKEN_FILE) };
   if (!BAO_ROLE) throw new Error('set BAO_TOKEN_FILE, or BAO_ROLE in Kubernetes');
   const jwt = await readText(BAO_JWT_FILE);
   const { auth } = await call(`auth/${BAO_AUTH_PATH}/login`, { role: BAO_ROLE, jwt });
-  return auth.client_token;
+  return auth;
+}
+
+/** Revokes the token of a sign-in, which could otherwise decrypt the root key for weeks. */
+async function signOut({ client_token, accessor, num_uses }) {
+  // A batch token has no accessor and cannot be revoked, and a single-use token is already spent.
+  if (BAO_TOKEN_FILE || !accessor || num_uses === 1) return;
+  await call('auth/token/revoke-self', {}, client_token, RENEW_LIMIT_MS).catch(({ message }) =>
+    warn(`the token of the role ${BAO_ROLE} was not revoked: ${message}. Give the role the default policy`),
+  );
+}
+
+function warn(text) {
+  process.stderr.write(`root key warning: ${text.replaceAll('\n', ' ')}\n`);
 }
 
 /**
@@ -103,7 +116,15 @@ async function main([verb, place = '']) {
   const [, mount, key] = /^(.+)\/([^/]+)$/u.exec(place) ?? [];
   if (!['wrap', 'unwrap'].includes(verb) || key === undefined)
     throw new Error('usage: wrap|unwrap MOUNT/KEY, such as transit/colonnade');
-  const token = await signIn();
+  const auth = await signIn();
+  try {
+    return await transform(verb, mount, key, auth.client_token);
+  } finally {
+    await signOut(auth);
+  }
+}
+
+async function transform(verb, mount, key, token) {
   const input = await buffer(process.stdin);
   if (verb === 'wrap') {
     const { data } = await call(`${mount}/encrypt/${key}`, { plaintext: input.toString('base64') }, token);
@@ -113,7 +134,7 @@ async function main([verb, place = '']) {
   const warning =
     BAO_TOKEN_FILE &&
     (await renew(token).catch(({ message }) => `the token in ${BAO_TOKEN_FILE} was not renewed: ${message}`));
-  if (warning) process.stderr.write(`root key warning: ${warning.replaceAll('\n', ' ')}\n`);
+  if (warning) warn(warning);
   return Buffer.from(data.plaintext, 'base64');
 }
 

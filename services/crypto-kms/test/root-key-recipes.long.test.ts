@@ -160,6 +160,10 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
     await sh(`printf %s ${KEY} | ${transit(asOperator, 'wrap')} >wrapped`);
     await start(`${transit(asPod, 'unwrap')} <wrapped`);
     await assert.rejects(sh(`echo x | ${transit(asPod, 'wrap')}`), /answered 403/u);
+    const headers = { 'x-vault-token': bao.token };
+    const tokens = await fetch(`${bao.url}/v1/auth/token/accessors?list=true`, { headers });
+    const { data } = (await tokens.json()) as { data: { keys: string[] } };
+    assert.equal(data.keys.length, 1, "only the operator's token is left");
     // After a rotation of the transit key, only a newly wrapped root key outlives the old version.
     await bao.call('transit/keys/pillars/rotate', {});
     await sh(`mv wrapped earlier; printf %s ${KEY} | ${transit(asOperator, 'wrap')} >wrapped`);
