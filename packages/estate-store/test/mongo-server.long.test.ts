@@ -39,6 +39,12 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
   });
   afterEach(() => mongo[Symbol.asyncDispose]());
 
+  test('a URL that prefers Snappy works, although its module is not installed', async () => {
+    await using store = await openMongoStore({ ...options, url: `${mongo.url}&compressors=snappy,zlib` });
+    await create(store, 'compressed');
+    assert.deepEqual(await pidsOf(store), ['compressed']);
+  });
+
   const kill = async () => mongo.members[0]?.kill('SIGKILL');
   const restart = async () => mongo.members[0]?.restart();
 

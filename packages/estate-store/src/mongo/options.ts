@@ -80,6 +80,11 @@ export function clientOptions(options: MongoOptions): MongoClientOptions {
   };
 }
 
+/** Replaces Snappy in the URL's `compressors`, because the driver would agree on it and then miss its module. */
+export function withoutSnappy(url: string): string {
+  return url.replace(/(?<=[?&]compressors=[^&]*)snappy/giu, 'none');
+}
+
 function credentials(
   { user, password, authDatabase }: MongoOptions,
   sourceInUrl: string | undefined,
