@@ -15,9 +15,9 @@ const RIGHT = {
 };
 
 /** Mimics a server, which reports only the settings that it knows. */
-function serverWith(settings: Readonly<Record<string, string>>): Redis {
+function serverWith(settings: Readonly<Record<string, string>>, mode = 'redis_mode:standalone'): Redis {
   return {
-    info: async () => 'redis_version:7.2.4\r\nredis_mode:standalone\r\n',
+    info: async () => `redis_version:7.2.4\r\n${mode}\r\n`,
     config: async (_get: 'GET', ...names: string[]) =>
       Object.entries(settings)
         .filter(([name]) => names.includes(name))
@@ -52,4 +52,9 @@ test('rejects a Valkey that logs large commands, and accepts a Redis without tha
     code: 'misconfigured',
     message: /commandlog-request-larger-than is "1048576" and must be "-1"/u,
   });
+});
+
+test('rejects cluster mode, which Redis and Valkey report under different names', async () => {
+  for (const mode of ['redis_mode:cluster', 'server_mode:cluster'])
+    await assert.rejects(checkRedis(serverWith(RIGHT, mode)), { message: /cluster mode/u }, mode);
 });

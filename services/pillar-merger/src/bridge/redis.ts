@@ -195,7 +195,8 @@ async function checkVersion(redis: Redis): Promise<readonly string[]> {
   const info = await redis.info('server');
   const version = /redis_version:(\d+)/u.exec(info)?.[1];
   if (Number(version) < MIN_MAJOR) return [`it is version ${version}, but 7.0 or later is required`];
-  return /redis_mode:cluster/u.test(info)
+  // Valkey calls the field `server_mode`.
+  return /(?:redis|server)_mode:cluster/u.test(info)
     ? ['it runs in cluster mode, which the bridge does not support']
     : [];
 }
