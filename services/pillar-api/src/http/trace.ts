@@ -13,7 +13,13 @@ export function traceRequests(app: FastifyInstance, quietPaths: readonly string[
     const span = startEntrySpan(route === undefined ? method : `${method} ${route}`, {
       kind: 'server',
       traceparent: typeof headers.traceparent === 'string' ? headers.traceparent : undefined,
-      attributes: { 'http.request.method': method, 'http.route': route },
+      attributes: {
+        'http.request.method': method,
+        'http.route': route,
+        'url.scheme': request.protocol,
+        // A path that matches no route could hold anything, even a token.
+        'url.path': route === undefined ? 'REDACTED' : request.url.split('?', 1)[0],
+      },
     });
     if (span === undefined) return next();
     reply.raw.once('close', () =>
