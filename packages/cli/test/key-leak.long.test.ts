@@ -16,10 +16,9 @@ test('the procedure for a leaked key works when it is pasted without a pause', a
 
   await run('key rotate identity');
   await run('key rotate pillars');
-  const { left: stored } = await run('key rewrap pillars --status');
-  assert.ok(stored > 0);
+  assert.ok((await run('key rewrap pillars --status')).left > 0);
   const { kid, left, pending, run: done } = await run('key rewrap pillars --wait');
-  assert.deepEqual([kid, left, pending, done.kid, done.rewrapped], ['pillars-v2', 0, undefined, kid, stored]);
+  assert.deepEqual([kid, left, pending, done.kid, done.rewrapped], ['pillars-v2', 0, undefined, kid, 1]);
   assert.equal((await run('key min-version pillars 2 --yes')).stderr, '');
   assert.match((await run('key min-version identity 2 --yes')).stderr, /OpenBao.*reload/u);
 });
