@@ -21,6 +21,7 @@ const programs = {
   release: 'scripts/release.ts',
   bench: 'test/bench/main.ts',
   faults: 'test/faults/main.ts',
+  tour: 'test/tour/main.ts',
 };
 
 /**

@@ -34,7 +34,9 @@ export async function installFromConda(
   if (existsSync(target)) return programs;
   const [micromamba] = findOnPath('micromamba', env);
   if (micromamba === undefined) {
-    throw new Error(`Install micromamba, which gets ${packages.join(' and ')} for the tests: ${MICROMAMBA}`);
+    throw new Error(
+      `Install micromamba, which gets ${packages.join(' and ')} from conda-forge: ${MICROMAMBA}`,
+    );
   }
   const channel = ['--override-channels', '--channel', 'conda-forge'];
   await installOnce(target, async (partial) => {

@@ -1,0 +1,44 @@
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import path from 'node:path';
+import { findOnPath, runCommand } from '@colonnade/embedded/servers';
+import { installFromConda } from '../support/conda.ts';
+import { writeKubeconfig } from '../support/fake-webhook.ts';
+import { findKube } from '../support/find-kube.ts';
+import { type Kube, startKube } from '../support/kube.ts';
+import { MissingProgram, messageOf } from './run-steps.ts';
+
+export type Cluster = Kube & { kubectl: string; kubeconfig: string };
+
+const MANIFESTS = path.join(import.meta.dirname, '../../infra/kubernetes/tls-rotator');
+
+/**
+ * Starts a Kubernetes API server that knows the IngressTLS resource, and writes its kubeconfig to `dir`.
+ * @returns the reason instead, if one of the programs for the TLS step can't be obtained
+ */
+export async function startCluster(dir: string): Promise<Cluster | MissingProgram> {
+  const kubectl = await findPrograms().catch((cause) => new MissingProgram(messageOf(cause), { cause }));
+  if (kubectl instanceof MissingProgram) return kubectl;
+  await using starting = new AsyncDisposableStack();
+  const kube = starting.use(await startKube());
+  const kubeconfig = path.join(dir, 'cluster.kubeconfig');
+  const server = { server: kube.url, 'certificate-authority-data': Buffer.from(kube.ca).toString('base64') };
+  await rename(await writeKubeconfig(dir, server, { token: 'admin-token' }), kubeconfig);
+  const options = { cwd: MANIFESTS, env: { HOME: dir, KUBECONFIG: kubeconfig } };
+  await runCommand(kubectl, ['apply', '-f', 'namespace.yaml', '-f', 'crd.yaml'], options);
+  await runCommand(kubectl, ['wait', '--for=condition=Established', '-f', 'crd.yaml'], options);
+  starting.move();
+  return { ...kube, kubectl, kubeconfig };
+}
+
+/** @returns the path of kubectl @throws Error that says what to install */
+async function findPrograms(): Promise<string> {
+  if (findOnPath('openssl', process.env).length === 0)
+    throw new Error('Install openssl, which creates the certificates for this step.');
+  const { apiserver, etcd } = await findKube();
+  const missing = [apiserver, etcd].find((program) => !existsSync(program));
+  if (missing !== undefined)
+    throw new Error(`${missing} does not exist. Install it there, or unset KUBEBUILDER_ASSETS.`);
+  const alongside = path.join(path.dirname(apiserver), 'kubectl');
+  return existsSync(alongside) ? alongside : path.join(await installFromConda('kubectl'), 'kubectl');
+}

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { tempDir } from '../support/temp.ts';
+import { createNarrator } from './narrator.ts';
+import { hasFailed, MissingProgram, runSteps, summarize } from './run-steps.ts';
+import { createShell, type Shell } from './shell.ts';
+
+type Run = (shell: Shell, stop: AbortController) => Promise<unknown>;
+
+/** Runs a tour of three steps, with `run` as the second. */
+async function tourWith(run: Run) {
+  await using dir = await tempDir('steps');
+  const [stream, stop] = [new PassThrough(), new AbortController()];
+  const narrator = createNarrator(stream);
+  const shell = await createShell({ dir: dir.path, env: process.env, narrator, signal: stop.signal });
+  const runs: Run[] = [() => shell.run('echo first', 'first'), run, () => shell.run('echo last', 'last')];
+  const steps = runs.map((one) => ({ title: 'step', run: async () => void (await one(shell, stop)) }));
+  const outcomes = await runSteps(steps, { narrator }, stop.signal);
+  return { outcomes, results: outcomes.map(({ result }) => result), printed: await text(stream.end()) };
+}
+
+const FAILURES: [string, Run, string][] = [
+  ['a command that fails', (shell) => shell.run('exit 3'), '"exit 3" ended with exit code 3'],
+  ['a wrong result', (shell) => shell.run('echo 41', '42'), 'the output of "echo 41" lacks 42'],
+  ['a missing refusal', (shell) => shell.refuse('echo no', 'no'), 'should have been refused'],
+  ['a refusal for another reason', (shell) => shell.refuse('echo crash; false', /veto/u), 'lacks /veto/u'],
+  ['a server that exits', (shell) => shell.background('A=1 false', 'ready'), 'ended early'],
+  ['work that never finishes', (shell) => shell.until('a copy', async () => false, 1), 'for a copy'],
+];
+
+for (const [name, run, reason] of FAILURES) {
+  test(`${name} fails the tour`, async () => {
+    const { outcomes, results, printed } = await tourWith(run);
+    assert.deepEqual(results, ['shown', 'FAILED', 'not run']);
+    assert.equal(hasFailed(outcomes), true);
+    assert.ok(summarize(outcomes).includes(reason), summarize(outcomes));
+    assert.doesNotMatch(printed, /echo last/u);
+  });
+}
+
+test('a missing program skips only its step, and the summary says what to install', async () => {
+  const { outcomes, results, printed } = await tourWith(() =>
+    Promise.reject(new MissingProgram('Install etcd.')),
+  );
+  assert.deepEqual(results, ['shown', 'skipped', 'shown']);
+  assert.equal(hasFailed(outcomes), false);
+  assert.match(summarize(outcomes), /^skipped +2\. step\n +Install etcd\.$/mu);
+  assert.match(printed, /\$ .*echo last.*\n {2}last\n/u);
+});
+
+test('an interruption ends the running command, and is not reported as a failure', async () => {
+  const { results } = await tourWith(async (shell, stop) => {
+    await Promise.all([
+      shell.run('touch started; exec sleep 600'),
+      shell.run('until [ -f started ]; do sleep 0.05; done').then(() => stop.abort()),
+    ]);
+  });
+  assert.deepEqual(results, ['shown', 'not run', 'not run']);
+});

@@ -1,0 +1,58 @@
+import type { Narrator } from './narrator.ts';
+
+export type Step<Context> = { title: string; run(context: Context): Promise<void> };
+
+export type Outcome = {
+  title: string;
+  result: 'shown' | 'skipped' | 'FAILED' | 'not run';
+  reason?: string;
+};
+
+/** Skips a step instead of failing the tour. The message says what to install. */
+export class MissingProgram extends Error {}
+
+/** Runs the steps in order until one fails or `signal` is aborted. */
+export async function runSteps<Context extends { narrator: Narrator }>(
+  steps: readonly Step<Context>[],
+  context: Context,
+  signal: AbortSignal,
+): Promise<Outcome[]> {
+  const outcomes: Outcome[] = [];
+  for (const [index, step] of steps.entries()) {
+    const title = `${index + 1}. ${step.title}`;
+    if (signal.aborted || hasFailed(outcomes)) {
+      outcomes.push({ title, result: 'not run' });
+      continue;
+    }
+    context.narrator.heading(title);
+    try {
+      await step.run(context);
+      outcomes.push({ title, result: 'shown' });
+    } catch (thrown) {
+      const reason = messageOf(thrown);
+      if (signal.aborted) outcomes.push({ title, result: 'not run', reason: 'interrupted' });
+      else if (thrown instanceof MissingProgram) {
+        context.narrator.say(`Skipped: ${reason}`);
+        outcomes.push({ title, result: 'skipped', reason });
+      } else outcomes.push({ title, result: 'FAILED', reason });
+    }
+  }
+  return outcomes;
+}
+
+export function hasFailed(outcomes: readonly Outcome[]): boolean {
+  return outcomes.some(({ result }) => result === 'FAILED');
+}
+
+export function summarize(outcomes: readonly Outcome[]): string {
+  return outcomes
+    .map(
+      ({ title, result, reason }) =>
+        `${result.padEnd(9)}${title}${reason ? `\n${' '.repeat(12)}${reason}` : ''}`,
+    )
+    .join('\n');
+}
+
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}

@@ -1,0 +1,129 @@
+import { mkdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { type Child, startChild } from '@colonnade/embedded/servers';
+import { waitFor } from '../support/wait-for.ts';
+import type { Narrator } from './narrator.ts';
+
+export type ShellOptions = {
+  dir: string;
+  /** Read for each command, so later additions take effect. */
+  env: NodeJS.ProcessEnv;
+  narrator: Narrator;
+  /** Interrupts the command or the wait that is in progress. */
+  signal: AbortSignal;
+};
+
+export type Background = AsyncDisposable & {
+  exited: Child['exited'];
+  /** Everything that the command has printed so far. */
+  output(): Promise<string>;
+  /** Ends the command, prints its output, and checks it like `run`. */
+  kill(expected: RegExp): Promise<void>;
+};
+
+/** Prints each command exactly as it runs it, followed by its output. */
+export type Shell = {
+  /**
+   * @returns the combined stdout and stderr
+   * @throws Error unless the command exits with 0 and its output has everything in `expected`
+   */
+  run(command: string, ...expected: Expected[]): Promise<string>;
+  /** Like `run`, for a command that must fail. */
+  refuse(command: string, ...expected: [Expected, ...Expected[]]): Promise<string>;
+  /** Starts a command, and returns once its output has `ready`. @throws Error if it exits before then */
+  background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<Background>;
+  /** Waits for work that a service does in the background. @throws Error if it takes too long */
+  until(what: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
+};
+
+type Expected = string | RegExp;
+
+const LIMIT_MS = 120_000;
+/** The first start may have to compile nats-server. */
+const START_LIMIT_MS = 20 * 60_000;
+const STOP_GRACE_MS = 30_000;
+/** The variable assignments in front of a command, which can't come after `exec`. */
+const ASSIGNMENTS = /^(?:\w+=\S*\s+(?:\\\s+)?)*/u;
+
+export async function createShell({ dir, env, narrator, signal }: ShellOptions): Promise<Shell> {
+  const logs = path.join(dir, 'commands');
+  await mkdir(logs);
+  let count = 0;
+
+  const launch = async (script: string, childEnv: NodeJS.ProcessEnv) => {
+    signal.throwIfAborted();
+    const logFile = path.join(logs, `${++count}.log`);
+    const args = ['-c', script];
+    const child = await startChild({ command: '/bin/sh', args, cwd: dir, env: childEnv, logFile });
+    return { child, output: async () => stripVTControlCharacters(await readFile(logFile, 'utf8')) };
+  };
+
+  const until: Shell['until'] = async (what, condition, limitMs = LIMIT_MS) => {
+    await waitFor(what, async () => signal.aborted || (await condition()), { limitMs, everyMs: 100 });
+    signal.throwIfAborted();
+  };
+
+  const run = async (command: string, mustSucceed: boolean, expected: readonly Expected[]) => {
+    narrator.command(command);
+    const { child, output } = await launch(command, env);
+    await using _child = child;
+    await until(`"${command}" to finish`, async () => child.exit !== undefined);
+    const text = await output();
+    narrator.output(text);
+    const { code, signal: killedBy } = await child.exited;
+    if (mustSucceed && code !== 0)
+      throw new Error(`"${command}" ended with ${killedBy ?? `exit code ${code}`}`);
+    if (!mustSucceed && code === 0) throw new Error(`"${command}" succeeded, but should have been refused`);
+    for (const one of expected) check(command, text, one);
+    return text;
+  };
+
+  const background: Shell['background'] = async (command, ready, childEnv = env) => {
+    narrator.command(`${command} &`);
+    // Replace the shell, so that signals reach the program.
+    const { child, output } = await launch(command.replace(ASSIGNMENTS, '$&exec '), childEnv);
+    await using starting = new AsyncDisposableStack();
+    starting.defer(async () => void (await child.stop(STOP_GRACE_MS)));
+    const hasStarted = async () => child.exit !== undefined || has(await output(), ready);
+    await until(`"${command}" to start`, hasStarted, START_LIMIT_MS);
+    if (child.exit !== undefined) {
+      narrator.output(await output());
+      throw new Error(`"${command}" ended early`);
+    }
+    const running = starting.move();
+    return {
+      exited: child.exited,
+      output,
+      async kill(expected) {
+        narrator.command('kill $!');
+        await running.disposeAsync();
+        narrator.output(await output());
+        check(command, await output(), expected);
+      },
+      [Symbol.asyncDispose]: () => running.disposeAsync(),
+    };
+  };
+
+  return {
+    run: (command, ...expected) => run(command, true, expected),
+    refuse: (command, ...expected) => run(command, false, expected),
+    background,
+    until,
+  };
+}
+
+/** Returns the part of a command's output that the pattern's first group matches. */
+export function capture(output: string, pattern: RegExp): string {
+  const found = pattern.exec(output)?.[1];
+  if (found === undefined) throw new Error(`the output lacks ${pattern}`);
+  return found;
+}
+
+function has(output: string, expected: Expected): boolean {
+  return typeof expected === 'string' ? output.includes(expected) : expected.test(output);
+}
+
+function check(command: string, output: string, expected: Expected): void {
+  if (!has(output, expected)) throw new Error(`the output of "${command}" lacks ${expected}`);
+}

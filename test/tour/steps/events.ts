@@ -1,0 +1,32 @@
+import type { Installation } from '../installation.ts';
+import type { Step } from '../run-steps.ts';
+import { capture } from '../shell.ts';
+
+export const events: Step<Installation> = {
+  title: 'Events between your services (pillar-api)',
+  async run({ narrator, shell, list }) {
+    const publish = async (data: string) =>
+      capture(await shell.run(`node publish-event.mjs shop/key order.placed '${data}'`), /^published (\S+)/u);
+
+    narrator.say('Register two services, and subscribe billing to the orders of shop.');
+    await shell.run('colonnade service create shop --type order.placed --save shop');
+    await shell.run('colonnade service create billing --save billing');
+    await shell.run("colonnade subscription set billing 'shop:order.*'");
+
+    narrator.say('One program publishes an event, and another receives it. Copy them to start your own.');
+    const order = await publish('{"total": 42}');
+    await shell.run(
+      'node receive-event.mjs billing/key',
+      `received ${order}: order.placed {"total":42} from urn:colonnade:service:shop`,
+    );
+
+    narrator.say("An event that isn't acknowledged after its last attempt is kept as a dead letter.");
+    const broken = await publish('{}');
+    await shell.refuse('node receive-event.mjs billing/key', `received ${broken}`, 'not acknowledged');
+    await shell.until('the dead letter', async () => {
+      const letters = await list<{ event: { id: string } }>('/services/billing/dead-letters');
+      return letters.some(({ event }) => event.id === broken);
+    });
+    await shell.run('colonnade events dead --subscriber billing', broken);
+  },
+};

@@ -1,0 +1,23 @@
+import type { Installation } from '../installation.ts';
+import type { Step } from '../run-steps.ts';
+import { capture } from '../shell.ts';
+
+export const pillars: Step<Installation> = {
+  title: 'Pillars and tasks (pillar-api, pillar-merger)',
+  async run({ narrator, shell }) {
+    narrator.say(
+      "A Salt master asks for a minion's pillar over Redis, and pillar-merger combines its values and decrypts its secrets. ask-pillar stands in for the master here; the tutorial connects a real one.",
+    );
+    const own = ['"password":"sample-shop-db-password"', '"port":2222'];
+    await shell.run('ask-pillar shop-1.example', ...own);
+
+    narrator.say('A task gives some minions extra values for one job, such as the version to deploy.');
+    await shell.run("colonnade template create deploy --name 'Deploy a version' --schema deploy.schema.json");
+    const created = await shell.run(
+      "echo 'version: v1.4' | colonnade task create deploy --collection web-shop --values -",
+    );
+    const id = capture(created, /\b([0-9a-f]{12}-[0-9a-f]{20})\b/u);
+    await shell.run(`colonnade task state ${id} running`);
+    await shell.run(`ask-pillar shop-1.example --pillarenv auto,task:${id}`, /^version +"v1\.4"$/mu, ...own);
+  },
+};
