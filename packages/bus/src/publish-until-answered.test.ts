@@ -44,3 +44,10 @@ test('retries after a lost acknowledgement only if the message has an ID', async
   assert.ok((tries[0] ?? 0) <= 2000);
   await assert.rejects(publishUntilAnswered(answering(lost).publish, 5000, { hasId: false }), lost);
 });
+
+test('leaves time for a second attempt within a short budget, even if the first is still being replicated', async () => {
+  const sameId = Object.assign(new Error('duplicate message id is in process'), { code: 10158 });
+  const { tries, publish } = answering(new errors.TimeoutError(), sameId, STORED);
+  assert.equal((await publishUntilAnswered(publish, 1900, { hasId: true })).ack, STORED);
+  assert.equal(tries[0], 950);
+});

@@ -2,11 +2,13 @@ import type { PubAck } from '@nats-io/jetstream';
 import { retryWithin } from './retry.ts';
 import { isNoResponders, isTimeout } from './wire-error.ts';
 
-/** The server's error code when another message for the same subject is still being replicated. */
-const SUBJECT_IN_FLIGHT = 10164;
+/** The server's error codes when another message with the same ID or subject is still being replicated. */
+const IN_FLIGHT: readonly unknown[] = [10158, 10164];
 
 /** After this long, assume that the server failed and the acknowledgement will never arrive. */
 const LOST_MS = 2000;
+/** A short budget, such as Salt's, is split in two, but an attempt gets at least this long. */
+const SHORTEST_MS = 750;
 
 export type Answered = {
   ack: PubAck;
@@ -18,7 +20,7 @@ export type Answered = {
  * Retries every 100 to 250 ms while the stream has no leader or is still replicating another message for the same
  * subject.
  * @param publish makes one attempt, and waits up to `timeoutMs` for the acknowledgement
- * @param options if `hasId` is set, an unanswered attempt is also retried after two seconds
+ * @param options if `hasId` is set, an unanswered attempt is also retried
  * @throws the last error from `publish`
  */
 export async function publishUntilAnswered(
@@ -26,7 +28,9 @@ export async function publishUntilAnswered(
   budgetMs: number,
   options: { hasId: boolean },
 ): Promise<Answered> {
-  const longestMs = options.hasId ? LOST_MS : budgetMs;
+  const longestMs = options.hasId
+    ? Math.min(LOST_MS, Math.max(SHORTEST_MS, Math.floor(budgetMs / 2)))
+    : budgetMs;
   let isRepeated = false;
   const isTransient = (thrown: unknown) => {
     const isLost = options.hasId && isTimeout(thrown);
@@ -39,5 +43,5 @@ export async function publishUntilAnswered(
 
 function isRetryable(thrown: unknown): boolean {
   const { code, cause } = thrown as { code?: unknown; cause?: unknown };
-  return code === SUBJECT_IN_FLIGHT || isNoResponders(cause);
+  return IN_FLIGHT.includes(code) || isNoResponders(cause);
 }
