@@ -11,6 +11,7 @@ import { checkClock, checkDisk, checkRights, examineSwap } from './hosts/checks.
 import { compareHooks, examineStandbys } from './hosts/hooks.ts';
 import { readLog } from './hosts/install.ts';
 import { findMissingHosts } from './hosts/missing.ts';
+import { examinePaths } from './hosts/paths.ts';
 import {
   addressesOf,
   hostsOf,
@@ -61,6 +62,7 @@ export async function examine(described: Installation, timeoutMs: number): Promi
       ok: false,
       detail: `unreachable (${why}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
     })),
+    examinePaths(site),
     ...instancesOf(site).map((one) => examineProcess(site, one, timeoutMs)),
     examineStreams(site, streams),
     runCheck('storage of nats', () => checkStoring(site)),

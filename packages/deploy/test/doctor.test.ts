@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { checkRedisUsers } from '../src/doctor.ts';
 import { listHealthProblems } from '../src/health-problems.ts';
 import { judgeSwap } from '../src/hosts/checks.ts';
+import { judgePaths } from '../src/hosts/paths.ts';
 import type { Installation } from '../src/installation.ts';
 import { withDuration } from '../src/look.ts';
 import { judgeSealing } from '../src/plain-masters.ts';
@@ -98,4 +99,19 @@ test("health's problems are warnings, and so is the lack of a report", async () 
   assert.deepEqual(await listHealthProblems(url, Promise.reject(new Error('no sign-in'))), [
     { ...warning, detail: 'unknown, because pillar-api gave no report: no sign-in' },
   ]);
+});
+
+test('names the hosts that cannot reach each other, and does not blame a path for a stopped proxy', () => {
+  const judge = (a: string, b: string, c: string) =>
+    judgePaths(new Map(Object.entries({ a, b, c }).map(([host, reached]) => [host, [...reached]])));
+  assert.equal(judge('abc', 'abc', 'abc').detail, 'every host reaches the others');
+  assert.match(judge('ac', 'bc', 'abc').detail, /^a and b cannot reach each other: see /u);
+  assert.match(judge('abc', 'abc', 'bc').detail, /^c cannot reach a: /u);
+  assert.equal(judge('abc', 'abc', 'bc').ok, false);
+  assert.deepEqual(judge('ab', 'ab', 'ab'), {
+    check: 'paths between hosts',
+    ok: true,
+    warning: true,
+    detail: 'not checked for c, where the proxy is down',
+  });
 });
