@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
 import { certificate } from '../certificates.ts';
 import { hostsOf, type Installation, publicNameOf } from '../installation.ts';
 import { configDir } from '../parts.ts';
@@ -13,6 +14,16 @@ const PEER = 'colonnade-proxy';
  * read an upload.
  */
 const SILENT_PEER = '15s';
+
+/** Replaces HAProxy's HTML page, so that clients get an error in the API's own format. */
+const NO_API = JSON.stringify({
+  code: 'unavailable',
+  detail: 'no pillar-api is ready: if a backup is running, try again when it has finished',
+  instance: 'urn:uuid:%[uuid]',
+  status: 503,
+  title: 'Service Unavailable',
+  type: 'urn:colonnade:error:unavailable',
+});
 
 /**
  * HAProxy terminates TLS for the local pillar-api, and falls back to the other hosts if that one is down or not
@@ -65,6 +76,7 @@ defaults
   srvtcpka-cnt 3
 frontend clients
   bind :${site.ports.proxy} ${tls}
+  http-error status 503 content-type ${PROBLEM_MEDIA_TYPE} lf-string '${NO_API}' hdr retry-after 5
   http-request set-header X-Forwarded-Proto https
   # An unfit pillar-api can still serve some requests, and names the cause for the rest.
   use_backend unfit if { nbsrv(api) eq 0 }
