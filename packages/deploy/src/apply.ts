@@ -1,11 +1,10 @@
 import { FOLDERS } from './backup/manifest.ts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
 import { dropHost, ranServers } from './hosts/drop.ts';
-import { install, readLog, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
-import { findInstalled, type Installed, surplusOf } from './hosts/installed.ts';
+import { runtimeOf, STARTED, uninstall } from './hosts/install.ts';
+import { surplusOf } from './hosts/installed.ts';
 import { adviseOnMissingHosts } from './hosts/missing.ts';
 import { prepareHosts, preparePrograms, prepareSecrets } from './hosts/prepare.ts';
-import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
 import {
   type Installation,
@@ -23,12 +22,12 @@ import { isUpToDate, type Plan } from './plan.ts';
 import { renewSecrets } from './renew.ts';
 import { forgetAdminToken } from './retirement.ts';
 import { retry } from './retry.ts';
+import { type Rollout, rollOut } from './roll-out.ts';
 import { finishRootKeys, proveRootKeys } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
-import { probe } from './servers/probe.ts';
 import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 
@@ -91,9 +90,10 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   const lateProxies = surplus.flatMap(({ part, host }): Instance[] =>
     part === 'pillar-api' ? [{ part: 'proxy', host }] : [],
   );
-  await startServers(site, release, installed, lateProxies);
-  await startServices(site, release);
-  await rollOut(site, lateProxies, release);
+  const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
+  await startServers(site, rollout, lateProxies);
+  await startServices(site, rollout);
+  await rollOut(site, lateProxies, rollout);
   await stopSurplus(
     site,
     surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
@@ -150,16 +150,15 @@ export async function provisionReplicaSet(site: Installation): Promise<void> {
 /** The first half of `apply`: starts the servers and creates their users, but not the streams. */
 export async function startServers(
   site: Installation,
-  release: Release,
-  installed: readonly Installed[] = [],
+  rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
   const servers = instancesOf(site, [...SERVERS, 'proxy']).filter(
     (one) => !postponed.some((other) => isSameInstance(one, other)),
   );
-  await rollOut(site, servers, release, installed, async () => {
+  await rollOut(site, servers, rollout, async () => {
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
-    await admitSpare(site, installed);
+    await admitSpare(site, rollout.installed);
   });
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
@@ -167,9 +166,9 @@ export async function startServers(
 }
 
 /** The second half of `apply`: streams and services. */
-export async function startServices(site: Installation, release: Release): Promise<void> {
+export async function startServices(site: Installation, rollout: Rollout): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
-  await rollOut(site, instancesOf(site, SERVICES), release);
+  await rollOut(site, instancesOf(site, SERVICES), rollout);
   // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
@@ -181,54 +180,9 @@ export async function startServices(site: Installation, release: Release): Promi
   writeOperatorFiles(site);
 }
 
-/** Starts all stopped processes at once, then replaces the running ones one at a time to preserve a majority. */
-async function rollOut(
-  site: Installation,
-  instances: readonly Instance[],
-  release: Release,
-  installed: readonly Installed[] = [],
-  onceStarted?: () => Promise<void>,
-): Promise<void> {
-  const all = reachable(site, instances);
-  // Probe twice, so that one slow response does not make a working process look down.
-  const looks = await Promise.allSettled(all.map((one) => probe(site, one).catch(() => probe(site, one))));
-  const down = all.filter((_, index) => looks[index]?.status === 'rejected');
-  await Promise.all(
-    [...Map.groupBy(down, ({ host }) => host)].map(async ([host, ofHost]) => {
-      const started: string[] = [];
-      for (const instance of ofHost)
-        if (await install(site, instance, release)) started.push(nameOf(instance));
-      const others = ofHost.map(nameOf).filter((name) => !started.includes(name));
-      if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
-      if (others.length > 0) site.say(`${host}: starting or waiting for ${others.join(', ')}`);
-    }),
-  );
-  await onceStarted?.();
-  for (const instance of down) await untilReady(site, instance);
-  for (const instance of all.filter((one) => !down.includes(one))) {
-    const done = await install(site, instance, release, findInstalled(installed, instance));
-    if (done === undefined) continue;
-    await untilReady(site, instance);
-    site.say(`${instance.host}: ${done} ${nameOf(instance)}`);
-  }
-}
-
 async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
   for (const instance of surplus) {
     await uninstall(site, instance);
     site.say(`${instance.host}: stopped ${nameOf(instance)}`);
   }
-}
-
-/**
- * Waits until a process is ready.
- * @throws ColonnadeError `unavailable` with the tail of its log
- */
-export async function untilReady(site: Installation, instance: Instance): Promise<void> {
-  await retry(
-    site,
-    `${nameOf(instance)} on ${instance.host}`,
-    () => probe(site, instance),
-    async () => `. Its log: ${await readLog(site, instance)}`,
-  );
 }

@@ -291,7 +291,8 @@ export function changeOf(
   const removed = Object.keys(last).filter((name) => !Object.hasOwn(next, name));
   if (found.started === wanted)
     return changed.length + removed.length > 0 ? `update ${[...changed, ...removed].join(', ')}` : undefined;
-  if (reloads) return 'reload: its rights changed';
+  if (reloads)
+    return `reload: its ${changed.some((name) => name.endsWith('.crt')) ? 'certificate' : 'rights'} changed`;
   const described = new Set(changed.map((name) => (SETTINGS_FILES.includes(name) ? 'its settings' : name)));
   const reasons = Object.entries({ changed: [...described], removed }).flatMap(([how, names]) =>
     names.length > 0 ? `${names.join(', ')} ${how}` : [],

@@ -33,3 +33,19 @@ export async function retry<T>(
     }
   }
 }
+
+/**
+ * Tries `work` at least once, and again until it succeeds or the time is up.
+ * @returns the last error's message, or undefined after a success
+ */
+export async function tryFor(
+  { signal }: Installation,
+  limitMs: number,
+  work: () => Promise<unknown>,
+  everyMs = 500,
+): Promise<string | undefined> {
+  for (const start = Date.now(); ; await sleep(everyMs, undefined, { signal })) {
+    const fault = await work().then(() => undefined, messageOf);
+    if (fault === undefined || Date.now() - start >= limitMs) return fault;
+  }
+}

@@ -223,7 +223,7 @@ test('containers ask for 65,536 open files, unless open_files says otherwise', a
   assert.equal(await limitWith('open_files: 20000'), 20_000);
 });
 
-test('NATS reloads if only its permissions changed, and restarts for any other change', async (t) => {
+test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
   const site = await siteOf(t, THREE);
   const nats = { part: 'nats', host } as const;
   const { files, units } = wantedOf(site, nats, { folder: '/' });
@@ -240,7 +240,8 @@ test('NATS reloads if only its permissions changed, and restarts for any other c
   const fewerRights = edited(/^ +"\$SRV\..*\n/mu, '');
   assert.notEqual(fewerRights['nats.conf'], files['nats.conf']);
   assert.equal(reloadsAfter(fewerRights), true);
-  assert.equal(reloadsAfter({ ...fewerRights, 'tls.crt': 'older' }), false);
+  assert.equal(reloadsAfter({ ...fewerRights, 'tls.crt': 'older', 'route.crt': 'older' }), true);
+  assert.equal(reloadsAfter({ 'tls.crt': 'older', 'routes-ca.crt': 'older' }), false);
   assert.equal(reloadsAfter(fewerRights, { unit: 'older' }), false);
   assert.equal(reloadsAfter(edited(/nkey: U/u, 'nkey: UA')), false);
   assert.equal(reloadsAfter(edited(/max_file_store: /u, 'max_file_store: 1')), false);

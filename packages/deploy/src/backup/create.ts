@@ -1,7 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { untilReady } from '../apply.ts';
+import { untilReady } from '../roll-out.ts';
 import { noteMissingHosts } from '../hosts/missing.ts';
 import { pause } from '../hosts/pause.ts';
 import { downloadFrom } from '../hosts/shell.ts';

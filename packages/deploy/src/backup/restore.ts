@@ -19,7 +19,7 @@ import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
 import { describeGaps, foldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { type Manifest, readManifest, verifyFiles } from './manifest.ts';
+import { LAST_BACKUP, type Manifest, readManifest, verifyFiles } from './manifest.ts';
 import { prepareOwnFiles } from './own-files.ts';
 import type { Proof } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
@@ -102,13 +102,17 @@ async function restoreOnHosts(
     await Promise.all(site.hosts.map((host) => moveAside(site, host)));
   }
   await prepareHosts(site, release);
-  await startServers(site, release);
+  const rollout = { release, installed: [], replacesCredentials: false };
+  await startServers(site, rollout);
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify);
   for (const { host, file, unpack } of foldersToRestore(site, manifest))
     await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
-  await startServices(site, release);
+  // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
+  if ((site.secrets.find(LAST_BACKUP) ?? '') < manifest.created_at)
+    site.secrets.put(LAST_BACKUP, manifest.created_at);
+  await startServices(site, rollout);
   for (const news of await finishRootKeys(site)) site.say(news);
 }
 

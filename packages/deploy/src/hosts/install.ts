@@ -3,10 +3,12 @@ import { withoutRights } from '@colonnade/bus';
 import { filesOf } from '../config/files.ts';
 import { TPM_DIR } from '../config/root-key.ts';
 import { type Installation, type Instance, nameOf, stateDir } from '../installation.ts';
-import { CONFIG_ROOT, configDir, PARTS, type Part } from '../parts.ts';
+import { CONFIG_ROOT, configDir, isNats, PARTS, type Part } from '../parts.ts';
 import { compose } from '../runtimes/compose.ts';
 import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
 import { systemd, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
+import { adoptCertificate } from '../servers/certificate.ts';
+import { demoteRedis } from '../servers/redis.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
 import { briefLog, digest, type Files, messageOf, sha256 } from '../text.ts';
 import type { Installed } from './installed.ts';
@@ -16,11 +18,15 @@ import { runOn } from './shell.ts';
 /** For each process, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
-/**
- * Tests the configuration before a reload, because NATS keeps the old one and still looks ready if it cannot parse the
- * new one.
- */
-const TEST_NATS_CONFIG = `nats-server -t -c ${configDir('nats')}/nats.conf >&2`;
+const CERTIFICATE = ['tls.crt', 'tls.key', 'tls.pem', 'route.crt', 'route.key'];
+/** The files that a running server can take over. A restart would trigger leader elections or weaken a quorum. */
+const RELOADABLE: Partial<Record<Part, readonly string[]>> = {
+  nats: [...CERTIFICATE, 'nats.conf'],
+  exchange: CERTIFICATE,
+  mongodb: CERTIFICATE,
+  redis: CERTIFICATE,
+  sentinel: ['users.acl'],
+};
 
 /** These are shell patterns, so that they also match the extra mergers. */
 const STOP_ORDER = PARTS.toReversed()
@@ -32,8 +38,7 @@ export const runtimeOf = (site: Installation, host: string): Runtime =>
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
- * @param found the installed process. If only the permissions of NATS or a Sentinel differ, `reloads` is set, because a
- * restart would trigger leader elections or weaken a quorum
+ * @param found the installed process. `reloads` is set if only its certificate or its users' permissions differ
  */
 export function wantedOf(
   site: Installation,
@@ -44,22 +49,24 @@ export function wantedOf(
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
   const [files, units] = [filesOf(site, instance), runtime.files(instance, release.folder)];
-  const digestWith = (other: Files) =>
-    digest([{ ...files, ...other }, runtime.definition?.(instance) ?? units]);
   // Redis users are updated without a restart.
-  const wanted = digestWith(part === 'redis' ? { 'users.acl': '' } : {});
-  const differsOnlyIn = (name: string) => found?.started === digestWith({ [name]: found?.files[name] ?? '' });
+  const ignored = part === 'redis' && { 'users.acl': '' };
+  const digestWith = (other: Files) =>
+    digest([{ ...files, ...other, ...ignored }, runtime.definition?.(instance) ?? units]);
+  const earlier = Object.entries(found?.files ?? {}).filter(([name]) => RELOADABLE[part]?.includes(name));
   const reloads =
-    (part === 'sentinel' && differsOnlyIn('users.acl')) ||
-    (part === 'nats' &&
-      runtime.reload !== undefined &&
-      differsOnlyIn('nats.conf') &&
-      withoutRights(found?.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? ''));
-  return { files, units, wanted, reloads };
+    part in RELOADABLE &&
+    found?.started === digestWith(Object.fromEntries(earlier)) &&
+    (!isNats(part) ||
+      (runtime.signal !== undefined &&
+        withoutRights(found.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? '')));
+  return { files, units, wanted: digestWith({}), reloads };
 }
 
 /**
  * Writes a process's files and starts it. A running process restarts or reloads only if its files changed.
+ * @param found the process as installed, if it is working. It then reloads if it can, and otherwise hands over its
+ * duties before it restarts
  * @returns the action taken, or undefined if nothing changed
  */
 export async function install(
@@ -72,11 +79,11 @@ export async function install(
   const runtime = runtimeOf(site, host);
   const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
   const name = nameOf(instance);
-  // A Sentinel gets its new permissions from `provisionSentinels`.
-  const reload =
-    part === 'nats'
-      ? `${pathLineOf(site, host, 'nats-server')}${TEST_NATS_CONFIG}; ${runtime.reload?.(name)}`
-      : '';
+  const record = `echo ${wanted} >${STARTED}/${name}`;
+  const isPlanned = site.isCluster && found !== undefined && found.started !== wanted && !reloads;
+  if (isPlanned && part === 'redis') await demoteRedis(site, host);
+  // In lame duck mode, NATS passes on what it leads, and only then drops its clients. It ignores SIGTERM meanwhile.
+  const lameDuck = (isPlanned && isNats(part) && runtime.signal?.(name, 'USR2')) || '';
   const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
@@ -86,11 +93,37 @@ ${makeStateDir(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(name)}; exit; fi
 : >${STARTED}/${name}
-${reloads ? reload : runtime.restart(name)}
-echo ${wanted} >${STARTED}/${name}
+${reloads ? reloadScript(site, instance) : [lameDuck, runtime.restart(name), record].join('\n')}
 echo changed`;
   if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
-  return reloads ? 'reloaded' : 'restarted';
+  if (!reloads) return 'restarted';
+  const pem = files['tls.crt'] ?? '';
+  const fault = pem === found?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
+  if (fault !== undefined) {
+    site.say(`${host}: ${name} did not reload its certificate (${fault})`);
+    await restart(site, instance);
+  }
+  await runOn(site, host, record);
+  return fault === undefined ? 'reloaded' : 'restarted';
+}
+
+/**
+ * Only NATS reloads on a signal; the other servers are told through their own protocols. This tests its configuration
+ * first, because NATS keeps the old one and still looks ready if it cannot parse the new one.
+ */
+function reloadScript(site: Installation, { part, host }: Instance): string {
+  if (!isNats(part)) return '';
+  const test = `${pathLineOf(site, host, 'nats-server')}nats-server -t -c ${configDir(part)}/nats.conf >&2`;
+  return `${test}; ${runtimeOf(site, host).signal?.(part, 'HUP')}`;
+}
+
+export async function restart(site: Installation, instance: Instance): Promise<void> {
+  await runOn(site, instance.host, runtimeOf(site, instance.host).restart(nameOf(instance)));
+}
+
+export async function isRunning(site: Installation, instance: Instance): Promise<boolean> {
+  const test = runtimeOf(site, instance.host).isRunning(nameOf(instance));
+  return (await runOn(site, instance.host, `if ${test}; then echo yes; fi`)) === 'yes';
 }
 
 /**

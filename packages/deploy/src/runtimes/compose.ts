@@ -71,6 +71,7 @@ export function compose(site: Installation, host: string): Runtime {
     owner,
     load: () => `${COMPOSE} config --quiet`,
     restart: (name) => `${COMPOSE} up --detach --no-deps --force-recreate ${name}`,
+    isRunning: (name) => `[ -n "$(${COMPOSE} ps --quiet --status running ${name})" ]`,
     start: (name) => `${COMPOSE} up --detach --no-deps --no-recreate ${name}`,
     stop: (name) => `${COMPOSE} stop ${name}`,
     remove: removeContainer,

@@ -20,8 +20,9 @@ export type Runtime = {
   load(part: Part): string;
   /** Starts the part with the current files, now and at each boot. */
   restart(name: string): string;
-  /** Sends SIGHUP, so that the running part reads its files again. */
-  reload?(name: string): string;
+  signal?(name: string, signal: 'HUP' | 'USR2'): string;
+  /** Succeeds if the process is running, whether or not it works. */
+  isRunning(name: string): string;
   start(name: string): string;
   stop(name: string): string;
   /** Stops a process permanently, even if the host's files no longer describe it. */

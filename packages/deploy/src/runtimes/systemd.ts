@@ -53,7 +53,8 @@ export function systemd(site: Installation, host: string): Runtime {
     owner: (part) => `${user(part)}:${user(part)}`,
     load: (part) => `systemd-sysusers ${user(part)}.conf`,
     restart: (name) => `systemctl enable --quiet ${unitOf(name)}; systemctl restart ${unitOf(name)}`,
-    reload: (name) => `systemctl kill --signal HUP ${unitOf(name)}`,
+    signal: (name, signal) => `systemctl kill --signal ${signal} ${unitOf(name)}`,
+    isRunning: (name) => `systemctl is-active --quiet ${unitOf(name)}`,
     start: (name) => `systemctl start ${unitOf(name)}`,
     stop: (name) => `systemctl stop ${unitOf(name)}`,
     remove: (name) =>

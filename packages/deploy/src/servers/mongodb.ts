@@ -40,6 +40,12 @@ export async function probeMongodb(site: Installation, host: string): Promise<st
   );
 }
 
+/** Makes a member read its certificate's file again. */
+export async function reloadMongodbCertificate(site: Installation, host: string): Promise<void> {
+  await using client = connect(site, directUrl(site, host), true);
+  await client.db('admin').command({ rotateCertificates: 1 });
+}
+
 /**
  * Initiates the replica set, unless a member already belongs to one.
  * @throws Error if a member does not answer

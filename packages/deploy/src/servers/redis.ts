@@ -1,6 +1,10 @@
 import { Redis } from 'ioredis';
 import { BRIDGE, redisUsers, SENTINEL_CLIENTS } from '../config/redis.ts';
 import { hostsOf, type Installation, reachable } from '../installation.ts';
+import { configDir } from '../parts.ts';
+import { tryFor } from '../retry.ts';
+
+const FAILOVER_MS = 15_000;
 
 const LOGINS = {
   redis: ['colonnade-admin', 'redis-admin'],
@@ -42,6 +46,46 @@ export async function probeSentinel(site: Installation, host: string): Promise<s
   using sentinel = await connect(site, 'sentinel', host);
   await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE);
   return 'has a quorum';
+}
+
+/** Makes a server read its certificate's files again. */
+export async function reloadRedisCertificate(site: Installation, host: string): Promise<void> {
+  using redis = await connect(site, 'redis', host);
+  await redis.call('CONFIG', 'SET', 'tls-cert-file', `${configDir('redis')}/tls.crt`);
+}
+
+/**
+ * If this server is the primary, has the Sentinels promote a replica, and sends the clients there. Otherwise they would
+ * wait for the restart, and the server would come back empty and erase its replicas. Only warns on failure.
+ */
+export async function demoteRedis(site: Installation, host: string): Promise<void> {
+  const fault = await tryFor(site, FAILOVER_MS, () => failOver(site, host));
+  if (fault !== undefined)
+    site.say(`warning: redis on ${host} restarts while it may be the primary (${fault})`);
+}
+
+async function failOver(site: Installation, host: string): Promise<void> {
+  using redis = await connect(site, 'redis', host);
+  if (((await redis.call('ROLE')) as string[])[0] !== 'master') return;
+  using opened = new DisposableStack();
+  const sentinels: Redis[] = [];
+  for (const one of reachable(site, hostsOf(site, 'sentinel')))
+    sentinels.push(opened.use(await connect(site, 'sentinel', one)));
+  const primaryOf = async (sentinel: Redis) =>
+    (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', BRIDGE)) as [string, string];
+  const [first] = sentinels as [Redis];
+  if ((await primaryOf(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE);
+  // Until the clients move, a master that connects to the new primary finds no merger there, so poll quickly.
+  const follow = async () => {
+    const named = await Promise.all(sentinels.map(primaryOf));
+    if (named.some(([primary]) => primary === host)) throw new Error('a Sentinel still names it');
+    await redis.call('REPLICAOF', ...(await primaryOf(first)));
+  };
+  const fault = await tryFor(site, FAILOVER_MS, follow, 25);
+  if (fault !== undefined) throw new Error(fault);
+  await redis.call('CLIENT', 'KILL', 'TYPE', 'normal');
+  await redis.call('CONFIG', 'REWRITE');
+  site.say(`${host}: redis is no longer the primary`);
 }
 
 export async function listRedisUsers(site: Installation, host: string): Promise<string[]> {
