@@ -22,6 +22,8 @@ export type Host = {
   /** Takes the host off the network. Its processes keep running, its packets vanish, and no connection is closed. */
   cutLink(): Promise<void>;
   restoreLink(): Promise<void>;
+  /** Isolated hosts cannot reach each other, but they can reach everything else. */
+  setIsolated(isIsolated: boolean): Promise<void>;
   /** Kills every process at once, and erases the disk. */
   destroy(): Promise<void>;
 };
@@ -108,7 +110,8 @@ export async function startHosts(
       await run('sh', ['-c', removeCgroup(controllers), name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
-    return { address, sh, boot, cutLink, restoreLink, destroy };
+    const setIsolated = (isIsolated: boolean) => network.setIsolated(number, isIsolated);
+    return { address, sh, boot, cutLink, restoreLink, setIsolated, destroy };
   };
   const all = [
     create(1),

@@ -21,8 +21,10 @@ WORKERS = 3
 def work(orders: Connection, options: dict, minion: str) -> None:
     while orders.recv():
         pillar = salt.pillar.Pillar(options, {"id": minion}, minion, "base")
+        asked_ms = time.time() * 1000
         data, errors = pillar.ext_pillar({}, errors=[])
-        orders.send({"atMs": time.time() * 1000, "password": data.get("password"), "errors": errors})
+        times = {"askedMs": asked_ms, "atMs": time.time() * 1000}
+        orders.send({**times, "password": data.get("password"), "errors": errors})
 
 
 def ask(worker: Connection) -> None:

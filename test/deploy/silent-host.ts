@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import path from 'node:path';
-import { createInterface } from 'node:readline';
-import { prepareSalt } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Host } from './hosts.ts';
-import { masterConfigOf } from './operator.ts';
+import { type Answer, startSaltRequests } from './salt-requests.ts';
 import { PATIENTLY, type Site } from './site.ts';
 
 /** The recovery time that docs/operate/outages.md promises. */
@@ -22,8 +17,6 @@ const STRAY_FAILURES = isSoakTest ? 0 : 3;
  */
 const LATER_REQUESTS = 8;
 
-type Answer = { atMs: number; password: string | null; errors: string[] };
-
 /**
  * Cuts a host's link while Salt requests a secret every second, and asserts that requests succeed again within the
  * promised time. The link stays down.
@@ -36,15 +29,7 @@ export async function cutWhileSaltAsks(
   password: string,
   meanwhile?: () => Promise<void>,
 ): Promise<number> {
-  const config = await masterConfigOf(operator, 'salt-east');
-  const { python, options } = await prepareSalt(operator.at('salt'), config);
-  const salt = spawn(python, [path.join(import.meta.dirname, 'salt_workers.py'), 'web-1'], {
-    ...options,
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const closed = once(salt, 'close');
-  const answers: Answer[] = [];
-  createInterface(salt.stdout).on('line', (line) => answers.push(JSON.parse(line)));
+  const { answers, stop } = await startSaltRequests(operator);
   const isGood = (answer: Answer) => answer.password === password;
   let cutAtMs = 0;
   const isTooLate = (answer: Answer) => !isGood(answer) && answer.atMs > cutAtMs + LIMIT_MS;
@@ -60,12 +45,10 @@ export async function cutWhileSaltAsks(
     await host.cutLink();
     cutAtMs = Date.now();
     const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), PATIENTLY);
-    await Promise.all([decided.then(() => salt.stdin.end()), meanwhile?.()]);
+    await Promise.all([decided.then(stop), meanwhile?.()]);
   } finally {
-    salt.stdin.end();
-    await closed;
+    await stop();
   }
-  assert.equal(salt.exitCode, 0);
   const failures = answers.filter((answer) => answer.atMs > cutAtMs && !isGood(answer));
   const described = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
   const report = `after the loss of ${host.address}:\n${described.join('\n')}`;

@@ -75,7 +75,9 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
     assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
     await untilRuns(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT} . | tar -x -C log
 colonnade audit verify --log log/audit.log`);
-    assert.match(await untilRuns('colonnade doctor'), /^ok +proven backup +the last one .* 0 days old/mu);
+    const report = await untilRuns('colonnade doctor');
+    assert.match(report, /^ok +backup +the last one .* 0 days old/mu);
+    assert.match(report, /^ok +proven backup +the last one .* 0 days old/mu);
   }
 
   /**

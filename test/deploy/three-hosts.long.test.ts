@@ -13,14 +13,10 @@ import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { Host, Hosts } from './hosts.ts';
-import { checkout, type Operator, signAgain } from './operator.ts';
+import { type Operator, signAgain } from './operator.ts';
+import { SECOND_RELEASE } from './second-release.ts';
 import { cutWhileSaltAsks } from './silent-host.ts';
 import { auditOf, type Contents, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
-
-/** Builds a second release, in which each service's process title is "second SERVICE". */
-const SECOND_RELEASE = `'${process.execPath}' '${checkout}/scripts/release.ts' --folder second/colonnade
-echo "if (require('node:worker_threads').isMainThread) process.title = 'second ' + require('node:path').basename(process.argv[1], '.cjs');" >>second/colonnade/lib/warm-start.cjs
-tar -C second -cf - colonnade | gzip -1 >second.tar.gz`;
 
 async function assertRunsSecondRelease(host: Host, services: readonly string[]): Promise<void> {
   const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
@@ -76,6 +72,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
     assert.match(report, /^ok +sealed bridge +no plain requests/mu);
+    assert.match(report, /^ok +paths between hosts +every host/mu);
     assert.match(report, /^ok +hooks +the same on/mu);
     assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
@@ -260,7 +257,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
     await site.describeAs(single());
-    await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-* secrets');
+    await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-proven-backup secrets');
     await operator.run('mv hooks.d lost');
     const told = await runExample('backup restore backups/monday', '2>&1');
     assert.match(told, /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u);

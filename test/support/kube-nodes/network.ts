@@ -14,6 +14,8 @@ export type Network = AsyncDisposable & {
   namespace(number: number): string;
   /** Connects a node to the bridge, or disconnects it. */
   setLink(number: number, state: 'up' | 'down'): Promise<void>;
+  /** The bridge passes no packets between two isolated nodes. */
+  setIsolated(number: number, isIsolated: boolean): Promise<void>;
 };
 
 /** Returns the reason to skip tests that need nodes, or false if they can run. */
@@ -68,5 +70,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
     throw error;
   }
   const setLink: Network['setLink'] = (number, state) => ip('link', 'set', linkOf(number), state);
-  return { gateway: `${base}.1`, address, namespace, setLink, [Symbol.asyncDispose]: dispose };
+  const setIsolated: Network['setIsolated'] = (number, isIsolated) =>
+    ip('link', 'set', linkOf(number), 'type', 'bridge_slave', 'isolated', isIsolated ? 'on' : 'off');
+  return { gateway: `${base}.1`, address, namespace, setLink, setIsolated, [Symbol.asyncDispose]: dispose };
 }

@@ -1,0 +1,102 @@
+// Breaks one of three hosts under traffic, in ways that leave its processes running. Each test reports the requests
+// that failed, and passes only if the traffic becomes steady again while the fault lasts.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { waitFor } from '../support/wait-for.ts';
+import { findLeader } from './failover.ts';
+import type { Host, Hosts } from './hosts.ts';
+import { PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+import { countHookRuns, installForTraffic, underTraffic } from './traffic.ts';
+
+const DISK = '/var/lib/colonnade';
+
+/** The hosts share this machine's clock, so this shifts the time that Node.js sees, as soon as /skew says so. */
+const SKEWABLE = `cat >/skew.cjs <<'END'
+const [Real, fs] = [Date, require('node:fs')];
+let skewMs = 0;
+setInterval(() => { skewMs = Number(fs.readFileSync('/skew', 'utf8')); }, 500).unref();
+const now = () => Real.now() + skewMs;
+globalThis.Date = new Proxy(Real, {
+  construct: (_, given, target) => Reflect.construct(Real, given.length > 0 ? given : [now()], target),
+  get: (_, name) => (name === 'now' ? now : Real[name]),
+});
+END
+echo 0 >/skew; mkdir /etc/systemd/system/colonnade-.service.d
+printf '[Service]\\nEnvironment=NODE_OPTIONS=--require=/skew.cjs\\n' >/etc/systemd/system/colonnade-.service.d/skew.conf`;
+
+/** Shrinks the disk, because filling it would take gigabytes of memory, and takes whatever is freed later. */
+const FILL = `mount -o remount,size=$(($(df -k --output=used ${DISK} | tail -n 1) + 65536))k ${DISK}
+systemd-run --quiet --unit filler sh -c 'while :; do cat /dev/zero >>${DISK}/filler 2>/dev/null; sleep 0.2; done'`;
+const FREE = `systemctl stop filler; rm ${DISK}/filler; mount -o remount,size=8g ${DISK}`;
+
+describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_000 }, () => {
+  let site: Site;
+  let [a, b, c] = [] as unknown as Hosts['all'];
+
+  before(async () => {
+    site = await startSite();
+    [a, b, c] = site.hosts.all;
+    await a.sh(`mkdir -p ${DISK}; mount -t tmpfs -o size=8g,mode=755 tmpfs ${DISK}`);
+    await c.sh(SKEWABLE);
+    await installForTraffic(site);
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  async function findHost(what: string, hasIt: RegExp): Promise<Host> {
+    const [, address] = hasIt.exec(await site.untilRuns('colonnade doctor')) ?? [];
+    const host = site.hosts.all.find((one) => one.address === address);
+    assert.ok(host, what);
+    return host;
+  }
+
+  test('a fast clock fails neither Salt nor writes for long', async (t) => {
+    await underTraffic(site, t, async (untilSteady) => {
+      try {
+        await c.sh('echo 360000 >/skew');
+        await untilSteady();
+        const readiness = await fetch(`http://${c.address}:8083/readyz`);
+        assert.equal(readiness.status, 503);
+        assert.match(await readiness.text(), /clock/u);
+      } finally {
+        await c.sh('echo 0 >/skew');
+      }
+    });
+  });
+
+  test('a standby runs the hooks while the leader’s disk is full, and apply repairs NATS afterward', async (t) => {
+    assert.equal(await findLeader([a, b]), a);
+    await underTraffic(site, t, async (untilSteady) => {
+      try {
+        await a.sh(FILL);
+        await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, PATIENTLY);
+        await untilSteady();
+      } finally {
+        await a.sh(FREE);
+      }
+      const told = await site.operator.run('colonnade deploy apply 2>&1');
+      t.diagnostic(told);
+      assert.match(told, new RegExp(`${a.address}: restarted nats out of turn`, 'u'));
+    });
+  });
+
+  test('the third host does the work while the two primaries’ hosts cannot reach each other', async (t) => {
+    const redis = await findHost('Redis', /^ok +redis on (\S+) +primary/mu);
+    const mongodb = await findHost('MongoDB', /^ok +mongodb on (\S+) +primary/mu);
+    const other = mongodb !== redis ? mongodb : ([a, b].find((one) => one !== redis) as Host);
+    t.diagnostic(`the primaries are on ${mongodb === redis ? 'the same host' : 'different hosts'}`);
+    const pair = site.hosts.all.filter((one) => one === redis || one === other);
+    await underTraffic(site, t, async (untilSteady) => {
+      try {
+        await Promise.all(pair.map((one) => one.setIsolated(true)));
+        await untilSteady();
+        const named = `FAULT paths between hosts +${pair.map(({ address }) => address).join(' and ')} cannot reach`;
+        await site.operator.refused('colonnade doctor', new RegExp(named, 'u'));
+        await untilSteady();
+      } finally {
+        t.diagnostic('the failures after the last steady stretch come from repairing the path');
+        await Promise.all(pair.map((one) => one.setIsolated(false)));
+      }
+      await site.untilRuns('colonnade doctor');
+    });
+  });
+});

@@ -1,0 +1,82 @@
+// Renews, restarts and upgrades three hosts under traffic. Each test reports the requests that failed.
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import tls from 'node:tls';
+import { SECOND_RELEASE } from './second-release.ts';
+import { type Site, skipWithoutSite, startSite } from './site.ts';
+import { installForTraffic, underTraffic } from './traffic.ts';
+
+/** A busy machine can make a request miss Salt's budget at any time. An election would fail more than this. */
+const STRAY_FAILURES = 2;
+
+/** Makes the next `apply` restart a server, as a release that changes its configuration would. */
+const outdate = (...parts: string[]) =>
+  parts.map((part) => `echo older >/etc/colonnade/started/${part}`).join(';');
+
+describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout: 2_700_000 }, () => {
+  let site: Site;
+  const apply = () => site.operator.run('colonnade deploy apply 2>&1');
+  const count = (told: string, action: string) => told.match(new RegExp(`: ${action}$`, 'gmu'))?.length ?? 0;
+
+  before(async () => {
+    site = await startSite();
+    await installForTraffic(site);
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  test('NATS, Redis and MongoDB take renewed certificates without a restart', async (t) => {
+    const { operator, hosts } = site;
+    await operator.run('rm secrets/*-[0-9]*.crt');
+    assert.match(
+      await operator.run('colonnade deploy apply --dry-run'),
+      /nats +reload: its certificate changed/u,
+    );
+    let told = '';
+    const failed = await underTraffic(site, t, async () => {
+      told = await apply();
+    });
+    for (const part of ['nats', 'redis', 'mongodb']) assert.equal(count(told, `reloaded ${part}`), 3, told);
+    const read = (name: string) => readFile(operator.at(`secrets/${name}.crt`));
+    const { address } = hosts.all[0];
+    const socket = tls.connect({ host: address, port: 6380, ca: await read('ca') });
+    await once(socket, 'secureConnect');
+    const { fingerprint256 } = socket.getPeerCertificate();
+    socket.destroy();
+    assert.equal(fingerprint256, new X509Certificate(await read(`redis-${address}`)).fingerprint256);
+    assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
+    assert.ok(failed <= STRAY_FAILURES);
+  });
+
+  test('an upgrade that restarts every server replaces one process at a time', async (t) => {
+    const { operator, hosts } = site;
+    await operator.run(SECOND_RELEASE);
+    await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, release: 'second.tar.gz' });
+    await Promise.all(hosts.all.map((host) => host.sh(outdate('nats', 'redis', 'mongodb', 'sentinel'))));
+    let told = '';
+    const failed = await underTraffic(site, t, async () => {
+      const startMs = Date.now();
+      const stamp = 'while read -r line; do echo "$(date +%s) $line"; done';
+      const lines = await operator.run(`{ colonnade deploy apply 2>&1 || echo failed; } | ${stamp}`);
+      told = lines.replaceAll(/^\d+/gmu, (at) => `${Math.round(Number(at) - startMs / 1000)} s:`);
+      for (const line of told.trim().split('\n')) t.diagnostic(line);
+    });
+    assert.doesNotMatch(told, /: started|out of turn|warning|failed/u);
+    assert.match(told, /redis is no longer the primary/u);
+    for (const part of ['nats', 'redis', 'mongodb', 'crypto-kms', 'pillar-api', 'pillar-merger'])
+      assert.equal(count(told, `restarted ${part}`), 3, part);
+    assert.ok(failed <= STRAY_FAILURES);
+  });
+
+  test('a host that was shut down comes back without an election', async (t) => {
+    const host = site.hosts.all[2];
+    await host.sh("systemctl stop 'colonnade-*'");
+    const start = async () => {
+      await host.sh('cd /etc/systemd/system; systemctl start colonnade-*.service');
+      await site.untilRuns('colonnade doctor');
+    };
+    assert.ok((await underTraffic(site, t, start, site.hosts.all.slice(0, 2))) <= STRAY_FAILURES);
+  });
+});

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { prepareSalt } from '../support/compile-pillar.ts';
+import { masterConfigOf, type Operator } from './operator.ts';
+
+export type Answer = { askedMs: number; atMs: number; password: string | null; errors: string[] };
+
+/** Has a real Salt request a secret every second, until `stop` is called. */
+export async function startSaltRequests(operator: Operator) {
+  const config = await masterConfigOf(operator, 'salt-east');
+  const { python, options } = await prepareSalt(operator.at('salt'), config);
+  const salt = spawn(python, [path.join(import.meta.dirname, 'salt_workers.py'), 'web-1'], {
+    ...options,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const closed = once(salt, 'close');
+  const answers: Answer[] = [];
+  createInterface(salt.stdout).on('line', (line) => answers.push(JSON.parse(line)));
+  return {
+    answers: answers as readonly Answer[],
+    /** Waits for each worker's last request. */
+    async stop(): Promise<void> {
+      salt.stdin.end();
+      assert.deepEqual(await closed, [0, null]);
+    },
+  };
+}

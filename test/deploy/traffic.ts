@@ -1,0 +1,137 @@
+// Steady traffic on three hosts, and the promises that must hold for it whatever happens to them.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import https from 'node:https';
+import { json } from 'node:stream/consumers';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../support/wait-for.ts';
+import type { Host } from './hosts.ts';
+import { startSaltRequests } from './salt-requests.ts';
+import { PATIENTLY, type Site } from './site.ts';
+
+const EVENT_LOG = '/var/lib/colonnade/hook-runner/events';
+const WRITE_MS = 15_000;
+/** Traffic counts as steady once this many requests and writes in a row have succeeded. */
+const STEADY = 15;
+
+/** The secret is the time at which it was written, so a later one is always greater. */
+type Write = { askedMs: number; atMs: number; error?: string };
+
+/** Installs three hosts with a standby hook-runner, a hook that records its event, and a secret for Salt. */
+export async function installForTraffic(site: Site, changes: object = {}): Promise<void> {
+  await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, ...changes });
+  await site.operator.run(`printf '#!/bin/sh\\necho $COLONNADE_EVENT_ID >>${EVENT_LOG}\\n' >hooks.d/pillar-changed/10-note
+colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
+printf t0 | colonnade pillar create password --root --secret`);
+  await site.untilSaltGets('t0');
+}
+
+/** Counts the hook's runs on a host. */
+export const countHookRuns = async (host: Host): Promise<number> => (await readEvents(host)).length;
+
+const readEvents = async (host: Host): Promise<string[]> =>
+  (await host.sh(`[ ! -e ${EVENT_LOG} ] || cat ${EVENT_LOG}`)).match(/\S+/gu) ?? [];
+
+/**
+ * Runs `work` while Salt requests a secret every second, and a client changes it as often through each of `proxies` in
+ * turn. Asserts that Salt never got an older secret than the last acknowledged one, and that no hook ran twice.
+ * @param work can wait until the traffic is steady again
+ * @returns the number of Salt's requests that failed
+ */
+export async function underTraffic(
+  site: Site,
+  t: TestContext,
+  work: (untilSteady: () => Promise<void>) => Promise<void>,
+  proxies: readonly Host[] = site.hosts.all,
+): Promise<number> {
+  const writer = await startWrites(site, proxies);
+  const salt = await startSaltRequests(site.operator);
+  const requests = (): Write[] =>
+    salt.answers.map(({ password, errors, ...times }) =>
+      password === null ? { ...times, error: String(errors) } : times,
+    );
+  let startMs = Date.now();
+  const failuresOf = (all: readonly Write[]) => all.filter(({ atMs, error }) => atMs > startMs && error);
+  const report = (what: string, all: readonly Write[]) =>
+    failuresOf(all).map(
+      ({ atMs, error }) => `${what} at ${((atMs - startMs) / 1000).toFixed(1)} s: ${error}`,
+    );
+  async function untilSteady(inRow = STEADY): Promise<void> {
+    const sinceMs = Date.now();
+    const isSteady = (all: readonly Write[]) =>
+      all.length >= inRow && all.slice(-inRow).every(({ askedMs, error }) => askedMs > sinceMs && !error);
+    await waitFor('steady traffic', () => isSteady(requests()) && isSteady(writer.writes), PATIENTLY);
+  }
+  try {
+    await untilSteady(3);
+    startMs = Date.now();
+    await work(untilSteady);
+    await untilSteady(5);
+  } finally {
+    await Promise.all([writer.stop(), salt.stop()]);
+    const [failed, unwritten] = [report('Salt', requests()), report('a write', writer.writes)];
+    t.diagnostic(`${failed.length} of Salt's requests and ${unwritten.length} writes failed`);
+    for (const line of [...failed, ...unwritten]) t.diagnostic(line);
+  }
+  for (const { askedMs, password } of salt.answers) {
+    const last = writer.writes.findLast(({ atMs, error }) => atMs < askedMs && !error);
+    if (password !== null && last) assert.ok(Number(password.slice(1)) >= last.askedMs, 'a stale pillar');
+  }
+  await writer.assertAllStored();
+  const events = (await Promise.all(site.hosts.all.map(readEvents))).flat();
+  assert.ok(events.length > 0);
+  assert.equal(new Set(events).size, events.length, 'a hook ran twice');
+  return failuresOf(requests()).length;
+}
+
+async function startWrites({ operator }: Site, proxies: readonly Host[]) {
+  const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
+  const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
+  const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
+  const writes: Write[] = [];
+  const versions: number[] = [];
+
+  async function send(method: string, more: object = {}, body?: object) {
+    const { address } = proxies[writes.length % proxies.length] as Host;
+    const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json', ...more };
+    const options = { method, ca, headers, agent: false, signal: AbortSignal.timeout(WRITE_MS) };
+    const request = https.request(`https://${address}:8443/pillars/${pid}`, options);
+    const [answer] = await once(request.end(JSON.stringify(body)), 'response');
+    const got = (await json(answer)) as { version: number; detail: string };
+    if (answer.statusCode !== 200) throw new Error(`${address} answered ${answer.statusCode}: ${got.detail}`);
+    return { etag: answer.headers.etag, version: got.version };
+  }
+
+  async function write(): Promise<void> {
+    const askedMs = Date.now();
+    try {
+      const { etag } = await send('GET');
+      versions.push((await send('PUT', { 'if-match': etag }, { value: `t${askedMs}` })).version);
+      writes.push({ askedMs, atMs: Date.now() });
+    } catch (thrown) {
+      writes.push({ askedMs, atMs: Date.now(), error: String(thrown) });
+    }
+  }
+
+  let isStopped = false;
+  const ended = (async () => {
+    while (!isStopped) await Promise.all([write(), sleep(1000)]);
+  })();
+  return {
+    writes: writes as readonly Write[],
+    async stop(): Promise<void> {
+      isStopped = true;
+      await ended;
+    },
+    /** After a lost write, the next one would have been given the same version. */
+    async assertAllStored(): Promise<void> {
+      assert.ok(
+        versions.every((version, index) => version > (versions[index - 1] ?? 0)),
+        'a write was lost',
+      );
+      assert.ok((await send('GET')).version >= (versions.at(-1) ?? Number.NaN), 'the last write was lost');
+    },
+  };
+}
