@@ -9,12 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../support/wait-for.ts';
 import type { Host } from './hosts.ts';
 import { startSaltRequests } from './salt-requests.ts';
-import { PATIENTLY, type Site } from './site.ts';
+import type { Site } from './site.ts';
 
 const EVENT_LOG = '/var/lib/colonnade/hook-runner/events';
 const WRITE_MS = 15_000;
 /** Traffic counts as steady once this many requests and writes in a row have succeeded. */
 const STEADY = 15;
+const RECOVERY = { limitMs: 90_000, everyMs: 500 };
 
 /** The secret is the time at which it was written, so a later one is always greater. */
 type Write = { askedMs: number; atMs: number; error?: string };
@@ -62,7 +63,7 @@ export async function underTraffic(
     const sinceMs = Date.now();
     const isSteady = (all: readonly Write[]) =>
       all.length >= inRow && all.slice(-inRow).every(({ askedMs, error }) => askedMs > sinceMs && !error);
-    await waitFor('steady traffic', () => isSteady(requests()) && isSteady(writer.writes), PATIENTLY);
+    await waitFor('steady traffic', () => isSteady(requests()) && isSteady(writer.writes), RECOVERY);
   }
   try {
     await untilSteady(3);
@@ -91,24 +92,31 @@ async function startWrites({ operator }: Site, proxies: readonly Host[]) {
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
   const writes: Write[] = [];
-  const versions: number[] = [];
+  let acknowledgedClock = 0;
+  let lost = 0;
 
-  async function send(method: string, more: object = {}, body?: object) {
+  async function send(method: string, path = '', more: object = {}, body?: object) {
     const { address } = proxies[writes.length % proxies.length] as Host;
     const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json', ...more };
     const options = { method, ca, headers, agent: false, signal: AbortSignal.timeout(WRITE_MS) };
-    const request = https.request(`https://${address}:8443/pillars/${pid}`, options);
+    const request = https.request(`https://${address}:8443/pillars/${pid}${path}`, options);
     const [answer] = await once(request.end(JSON.stringify(body)), 'response');
-    const got = (await json(answer)) as { version: number; detail: string };
+    const got = (await json(answer)) as { etag: string; clock: number; detail: string };
     if (answer.statusCode !== 200) throw new Error(`${address} answered ${answer.statusCode}: ${got.detail}`);
-    return { etag: answer.headers.etag, version: got.version };
+    return got;
+  }
+
+  async function readEtag(): Promise<string> {
+    const { etag, clock } = await send('GET');
+    if (clock < acknowledgedClock) lost += 1;
+    return etag;
   }
 
   async function write(): Promise<void> {
     const askedMs = Date.now();
     try {
-      const { etag } = await send('GET');
-      versions.push((await send('PUT', { 'if-match': etag }, { value: `t${askedMs}` })).version);
+      const condition = { 'if-match': await readEtag() };
+      acknowledgedClock = (await send('POST', '/replace', condition, { value: `t${askedMs}` })).clock;
       writes.push({ askedMs, atMs: Date.now() });
     } catch (thrown) {
       writes.push({ askedMs, atMs: Date.now(), error: String(thrown) });
@@ -125,13 +133,9 @@ async function startWrites({ operator }: Site, proxies: readonly Host[]) {
       isStopped = true;
       await ended;
     },
-    /** After a lost write, the next one would have been given the same version. */
     async assertAllStored(): Promise<void> {
-      assert.ok(
-        versions.every((version, index) => version > (versions[index - 1] ?? 0)),
-        'a write was lost',
-      );
-      assert.ok((await send('GET')).version >= (versions.at(-1) ?? Number.NaN), 'the last write was lost');
+      await readEtag();
+      assert.equal(lost, 0, 'a write was lost');
     },
   };
 }
