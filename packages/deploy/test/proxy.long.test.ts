@@ -17,7 +17,7 @@ import { configDir } from '../src/parts.ts';
 
 const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
 
-/** Stands in for a pillar-api. It serves the real `/healthz`, and answers everything else with its name. */
+/** Imitates a pillar-api. It serves the real `/healthz`, and answers everything else with its name. */
 function createApi(name: string) {
   const health = createHealth();
   const alive = opsRoutes(health, createMetrics('pillar-api')).find((route) => route.path === '/healthz');
@@ -26,7 +26,7 @@ function createApi(name: string) {
   return { listener, setFault: (fault?: string) => health.setFitness({ fault, standsDown: false }) };
 }
 
-test('the proxy avoids an unfit pillar-api, unless all are unfit', {
+test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains if there is none', {
   skip: skipWithoutProxy(),
 }, async (t) => {
   await using owned = new AsyncDisposableStack();
@@ -44,11 +44,12 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit', {
   }
   const [local, peer] = [createApi('local'), createApi('peer')];
   const pem = await readFile(path.join(dir, 'tls.pem'));
+  const apis = owned.use(new AsyncDisposableStack());
   for (const server of [
     http.createServer(local.listener).listen(ports['pillar-api'], HOSTS[0]),
     https.createServer({ key: pem, cert: pem }, peer.listener).listen(ports.proxyPeers, HOSTS[1]),
   ])
-    owned.use(server);
+    apis.use(server);
   const args = ['-db', '-f', path.join(dir, 'haproxy.cfg')];
   const proxy = await startChild({ command: 'haproxy', args, logFile: path.join(dir, 'haproxy.log') });
   owned.defer(async () => {
@@ -72,4 +73,10 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit', {
   await untilAnsweredBy('peer');
   local.setFault();
   await untilAnsweredBy('local');
+
+  await apis.disposeAsync();
+  const problem = await waitFor('an error', async () => JSON.parse(await ask()), { everyMs: 250 });
+  assert.deepEqual([problem.code, problem.status], ['unavailable', 503]);
+  assert.match(problem.detail, /backup/u);
+  assert.match(problem.instance, /^urn:uuid:[\da-f-]{36}$/u);
 });
