@@ -131,6 +131,11 @@ test('an audit record is described in plain words', () => {
     [tell('POST /proposals/:id/apply'), 'applied proposal N'],
     [tell('POST /masters/:id/tokens', { status: 201 }), 'created a token for master N'],
     [tell('PUT /pillars/:pid/outline'), 'changed N'],
+    [tell('POST /keys/:name/destroy'), 'destroyed a version of key N'],
+    [
+      tell('PUT /repositories/:id', { resource: 'ingresstlses/status' }),
+      'changed the status of IngressTLS N',
+    ],
     [tell('DELETE /sign-in'), 'signed out'],
     [tell('DELETE /health/services/:name'), 'retired the service N'],
     [tell('POST /keys/:name/undestroy', { verb: 'key.undestroy' }), 'canceled the destruction of key N'],

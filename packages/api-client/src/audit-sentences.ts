@@ -4,7 +4,7 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
 
 type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status'> &
-  Partial<Pick<AuditEntry, 'namespace' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
+  Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
 
 /** The parts of a sentence that follows the user's name. `where` and `rest` bring their own leading separator. */
 export type AuditSentence = { deed: string; object: string; where: string; rest: string };
@@ -46,6 +46,7 @@ const NOUNS = new Map(
     'dead-letters': 'dead letters',
     diff: 'differences',
     explain: 'pillars',
+    ingresstlses: 'IngressTLS',
     review: 'the review setting',
     rule: 'membership rule',
     'shared-files': 'shared files',
@@ -80,6 +81,7 @@ const PHRASES = new Map(
     'create identity/renew': 'renew an identity',
     'create identity/token': 'fetch an identity token',
     'get identity/minions/pillars': 'read the pillars of minion *',
+    'create keys/destroy': 'destroy a version of key *',
     'create keys/min-version': 'change the oldest usable version of key *',
     'create keys/undestroy': 'cancel the destruction of key *',
     'create masters/enrolments': 'create an enrollment for master *',
@@ -147,7 +149,8 @@ export function tellAction(record: AuditAction): string {
   const id = proposal === '' || proposal === object ? '' : ` (proposal ${proposal})`;
   // The calling service may record the same action, so this line must not read as a second one.
   const source = record.uri.startsWith('nats:colonnade.kms.') ? ' (in crypto-kms)' : '';
-  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}${source}`;
+  const cluster = record.cluster === undefined ? '' : ` (in the cluster ${showName(record.cluster)})`;
+  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
 }
 
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */

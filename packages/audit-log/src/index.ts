@@ -26,12 +26,14 @@ export {
 } from './journal.ts';
 export { findNewest } from './newest-first.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
+export { isRecurring } from './recurring.ts';
 export { appendStretch, type KnownStretches, noteStretches, type Stretch, statedTime } from './stretches.ts';
 export {
   excludesRoutine,
   isFinished,
   isRoutine,
   notesOf,
+  originOf,
   outcomeOf,
   pillarenvOf,
   revealedBy,

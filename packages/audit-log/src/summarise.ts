@@ -3,6 +3,7 @@ import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import {
   AUDIT_AUTHOR,
   AUDIT_CAUSE,
+  AUDIT_CLUSTER,
   AUDIT_COMMIT,
   AUDIT_DRY_RUN,
   AUDIT_EMERGENCY,
@@ -17,6 +18,7 @@ import {
   AUDIT_REVEALED_CLOCK,
   AUDIT_REVEALED_FIELDS,
   AUDIT_SUMMARY,
+  AUDIT_UNCHANGED,
   type AuditEntry,
   clipText,
   LIMITS,
@@ -66,6 +68,16 @@ export function summarise(event: ParsedEvent): AuditEntry {
     reason: textOf(event.responseStatus, 'reason'),
     kind: kindOf(event),
   };
+}
+
+/** Names the Kubernetes cluster that sent the event, if one did. */
+export function originOf({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
+  const cluster = textOf(annotations, AUDIT_CLUSTER);
+  return cluster === '' ? {} : { cluster };
+}
+
+export function isUnchanged({ annotations }: ParsedEvent): boolean {
+  return textOf(annotations, AUDIT_UNCHANGED) === 'true';
 }
 
 /** Returns the annotations that say what a write did and why. */

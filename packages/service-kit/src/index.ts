@@ -50,4 +50,5 @@ export {
   type Logger,
   type LogLevel,
   type Metrics,
+  totalOf,
 } from './telemetry.ts';

@@ -86,6 +86,17 @@ export type Metrics = Flows &
     readonly contentType: string;
   };
 
+/** Adds up the series of a counter that have the given labels. */
+export async function totalOf<L extends string>(
+  counter: Counter<L>,
+  wanted: Partial<Record<L, string>> = {},
+): Promise<number> {
+  const names = Object.keys(wanted) as L[];
+  return (await counter.get()).values
+    .filter(({ labels }) => names.every((name) => labels[name] === wanted[name]))
+    .reduce((total, { value }) => total + value, 0);
+}
+
 const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 export function createMetrics(service: string): Metrics {

@@ -3,9 +3,11 @@ import {
   excludesRoutine,
   findNewest,
   isFinished,
+  isRecurring,
   isRoutine,
   type KnownStretches,
   notesOf,
+  originOf,
   outcomeOf,
   type ParsedEvent,
   pillarenvOf,
@@ -74,6 +76,8 @@ export async function searchLog(
     with_revealed: withRevealed,
     with_notes: withNotes,
     with_outcome: withOutcome,
+    with_cluster: withCluster,
+    omit_routine: omitsRecurring,
     with_pillarenv: withPillarenv,
     with_position: withPosition,
     ...query
@@ -84,8 +88,10 @@ export async function searchLog(
     const entry = summarise(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
     if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
+    if (omitsRecurring && isRecurring(event)) return undefined;
     return {
       ...entry,
+      ...(withCluster && originOf(event)),
       ...(withRevealed && revealedBy(event)),
       ...(withNotes && { notes: notesOf(event) }),
       ...(withOutcome && outcomeOf(event)),

@@ -51,13 +51,14 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const known = createKnownStretches();
   const routes = [searchRoute(config, known)];
   const health = createHealth();
-  const readVitals = withReadiness(
-    health,
-    createVitalsReader({
-      folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
-      certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
-    }),
-  );
+  const readOfHost = createVitalsReader({
+    folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
+    certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
+  });
+  const readVitals = withReadiness(health, async () => ({
+    ...(await readOfHost()),
+    webhook_records: await telemetry.countWebhookRecords(),
+  }));
   // Standing down moves only the searches, because a sink on another host writes another log.
   const fitness = started.use(
     startFitness({

@@ -1,5 +1,5 @@
 import { AUDIT_BACKENDS, type ColonnadeError, GAP_REASONS, type Gap } from '@colonnade/contracts';
-import type { Logger, Metrics } from '@colonnade/service-kit';
+import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -85,6 +85,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       sizes.observe({ backend }, count);
       delays.observe({ backend }, Math.max(0, delayMs) / 1000);
     },
+    countWebhookRecords: () => totalOf(counted, { backend: 'webhook', outcome: 'taken' }),
     counted(backend: string, outcome: Outcome, count: number) {
       if (count > 0) counted.inc({ backend, outcome }, count);
     },

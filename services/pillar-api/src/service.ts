@@ -269,7 +269,7 @@ export async function createPillarApi(
   const generate = generateRoute({ estate, kms, keys, auditor });
   const readVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    withReadiness(health, createOwnVitals(config, store)),
+    withReadiness(health, createOwnVitals(config, store, events.countRequests)),
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];

@@ -1,7 +1,7 @@
 import type { ColonnadeError, DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { SeenClaims } from '@colonnade/identity';
-import type { Logger, Metrics } from '@colonnade/service-kit';
+import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
@@ -43,6 +43,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     ...relay,
     examined: createHealthTelemetry(metrics),
     delivery: createDeliveryTelemetry(logger, metrics),
+    countRequests: () => totalOf(requests),
     answered(e: {
       method: string;
       route: string;

@@ -124,7 +124,10 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const jobs = work.use(startJobs(mergerJobs(jobParts), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
-  const readVitals = withReadiness(health, vitals.read);
+  const readVitals = withReadiness(health, async () => ({
+    ...(await vitals.read()),
+    requests: await telemetry.countRequests(),
+  }));
   work.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());

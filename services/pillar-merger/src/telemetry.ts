@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Logger, Metrics } from '@colonnade/service-kit';
+import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { StreamFault } from './bridge/functions.ts';
@@ -30,6 +30,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
     ...requestTelemetry(logger, metrics, counters),
     flow: metrics.flow,
+    countRequests: () => totalOf(counters.requests),
     ...sealTelemetry(metrics),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),

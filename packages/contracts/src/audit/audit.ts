@@ -87,6 +87,8 @@ export const AUDIT_AUTHOR = 'colonnade/author';
 export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
 /** The space-separated IDs of the fields that a completed reveal showed. If absent, all fields count as shown. */
 export const AUDIT_REVEALED_FIELDS = 'colonnade/revealed-fields';
+/** `true` if an inventory was identical to the stored one. */
+export const AUDIT_UNCHANGED = 'colonnade/unchanged';
 /** The name of the cluster that a kube-apiserver event came from. */
 export const AUDIT_CLUSTER = 'colonnade/cluster';
 

@@ -45,6 +45,8 @@ export const zAuditEntry = z.strictObject({
   /** The HTTP status, or 0 if the record has none. */
   status: int({ min: 0 }),
   reason: z.string(),
+  /** Included with `notes`, if a Kubernetes cluster sent the record. Its users are not Colonnade's. */
+  cluster: z.string().optional(),
   /** Included only on request: a summary of the write, the caller's reason and, for a minion's pillar, `MASTER/ID`. */
   notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
   /**
@@ -81,6 +83,8 @@ export const auditSearch = defineEndpoint({
     with_revealed: z.boolean().optional(),
     with_notes: z.boolean().optional(),
     with_outcome: z.boolean().optional(),
+    with_cluster: z.boolean().optional(),
+    omit_routine: z.boolean().optional(),
     with_pillarenv: z.boolean().optional(),
     /** Also return `position`. */
     with_position: z.boolean().optional(),

@@ -37,6 +37,10 @@ export const zVitals = z.object({
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),
+  /** Sent by pillar-api and pillar-merger, since 0.5.0: the requests over HTTP, or from masters, since it started. */
+  requests: zAmount.optional(),
+  /** Sent only by audit-sink, since 0.5.0: the records that its webhook has accepted since the process started. */
+  webhook_records: zAmount.optional(),
   /** The failing checks of a process that is not ready, and how long each has been failing. */
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
@@ -101,6 +105,8 @@ export type OwnVitals = Partial<
     | 'certificates'
     | 'unreadable'
     | 'unready'
+    | 'requests'
+    | 'webhook_records'
     | 'members'
     | 'expiry_stages'
     | 'master_tokens'

@@ -2,15 +2,19 @@ import { z } from 'zod';
 import { zAuditEntry, zAuditFilter } from '../audit/search.ts';
 import { zBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
+import { zPart } from '../health/parts.ts';
 import { zMember } from '../health/vitals.ts';
 import { zIssuerState } from '../identity/issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
+import { zTlsReport } from '../tls.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
 import { operation } from './operation.ts';
 
 const zCount = int({ min: 0 });
+
+const zShowOrOmit = z.enum(['show', 'omit'], 'must be "show" or "omit"').optional();
 
 const zHealthProblem = z.strictObject({
   /** Disks, backups and references count as `service`. */
@@ -50,6 +54,10 @@ const zHealthReport = z.strictObject({
       last_served_at: zTime.nullable(),
     })
     .optional(),
+  /** The state and traffic of each service, server and audit backend. Absent before 0.5.0. */
+  parts: z.array(zPart).optional(),
+  /** The status of each IngressTLS. Absent unless tls-rotator answers, and before 0.5.0. */
+  rotations: z.array(zTlsReport).optional(),
   /** One entry for each process. */
   services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
   /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */
@@ -83,9 +91,7 @@ export const OVERVIEW_OPERATIONS = [
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
-    query: zAuditFilter
-      .extend(zPageQuery.shape)
-      .extend({ notes: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional() }),
+    query: zAuditFilter.extend(zPageQuery.shape).extend({ notes: zShowOrOmit, routine: zShowOrOmit }),
     answer: pageOf(zAuditEntry).extend({ unverified: zCount }),
     fields: {
       user: 'Only requests by this user.',
@@ -99,6 +105,8 @@ export const OVERVIEW_OPERATIONS = [
       since: 'Only requests at or after this time.',
       until: 'Only requests at or before this time.',
       notes: '`show`: include what each write did and the reason that its caller gave.',
+      routine:
+        "`omit`: leave out the writes that programs repeat by themselves, such as unchanged inventories and a cluster's lease renewals.",
     },
     example: { query: { resource: 'pillars', kind: 'change', limit: '10' } },
   }),

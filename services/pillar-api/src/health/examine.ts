@@ -15,6 +15,7 @@ import {
   type Evidence,
   type Finding,
   SERVICE_EVENTS_STREAM,
+  type TlsReport,
   tlsStatus,
   unanswering,
   unknownState,
@@ -59,11 +60,17 @@ type Parts = SubscriberParts & {
   generator: Pick<Generator, 'lastPass'>;
 };
 
-/** `survey` is undefined if NATS was unreachable. */
+/** A field is undefined if its source was unreachable. */
 export type Examination = {
   minions: MinionCounts | undefined;
   findings: Finding[];
   survey: Survey | undefined;
+  /** The store's clock, and the number of masters. */
+  estate: { tick: number; masters: number } | undefined;
+  /** The optional services that are expected to run. */
+  optional: readonly string[] | undefined;
+  rotations: TlsReport[] | undefined;
+  hasExchange: boolean;
 };
 /** Checks every component and updates the metrics. An unreachable component is reported as a finding, not an error. */
 export type Examine = (call: Call) => Promise<Examination>;
@@ -86,6 +93,7 @@ export function createExaminer(parts: Parts): Examine {
   return async (call) => {
     const findings: Finding[] = [];
     let minions: MinionCounts | undefined;
+    let estate: Examination['estate'];
     const ask = <T>(who: keyof typeof SOURCES, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -100,15 +108,15 @@ export function createExaminer(parts: Parts): Examine {
     const askable = survey?.storageFault === undefined ? survey?.services : [];
     const runs = (service: string) => askable?.some(({ name }) => name === service);
     const refusals = survey?.vitals.flatMap((one) => one.redis_refusals ?? []) ?? [];
-    const [subscribers, optional, ...others] = await Promise.all([
+    const [subscribers, optional, tls, ...others] = await Promise.all([
       ask('The store', examineSubscribers(parts, missingInboxes)).then(
         (seen) => seen ?? { findings: [], reached: [] },
       ),
       ask('The store', expectOptionalServices(store, survey?.services ?? [])),
-      runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       runs('tls-rotator')
         ? ask('tls-rotator', examineIngressCertificates(bus, survey?.vitals ?? [], call))
-        : [],
+        : undefined,
+      runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)).then(
         async (found) => {
           if (found === undefined) return undefined;
@@ -122,6 +130,7 @@ export function createExaminer(parts: Parts): Examine {
                 1000 * config.masterSilenceS,
               ).then((examined) => {
                 minions = examined.counts;
+                estate = examined.estate;
                 return examined.findings;
               }),
               parts.findEmergencies(),
@@ -134,7 +143,7 @@ export function createExaminer(parts: Parts): Examine {
     ]);
     const ofBus =
       survey && (await ask('NATS', examineSurvey(bus, survey, optional ?? [], subscribers.reached)));
-    findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));
+    findings.push(...[ofBus, tls?.findings, ...others, subscribers.findings].flatMap((some) => some ?? []));
     findings.push(...judgeGenerated(parts.generator.lastPass()));
     const missing: Evidence[] = [];
     // This process answers too, so no vitals at all means that NATS did not pass the request on.
@@ -142,7 +151,8 @@ export function createExaminer(parts: Parts): Examine {
     if (!runs('hook-runner')) missing.push('hook-runner');
     const all = withUnknowns(withoutRepeats(findings), missing);
     parts.events.examined(all);
-    return { findings: all, minions, survey };
+    const hasExchange = config.exchangeUrl !== undefined;
+    return { findings: all, minions, survey, estate, optional, rotations: tls?.items, hasExchange };
   };
 }
 
@@ -222,13 +232,14 @@ async function examineIngressCertificates(
   bus: Parts['bus'],
   vitals: readonly Vitals[],
   call: Call,
-): Promise<Finding[]> {
+): Promise<{ items: TlsReport[]; findings: Finding[] }> {
   const { items, leader } = await bus.request(tlsStatus, {}, call);
   const findings = [...items.flatMap((one) => judgeSourceEnd(one, vitals)), ...items.map(judgeRotation)];
-  if (leader !== null) return findings;
+  if (leader !== null) return { items, findings };
   const detail =
     'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
-  return [...findings, unknownState('the current state of the rotations', detail, ['tls-rotator'])];
+  findings.push(unknownState('the current state of the rotations', detail, ['tls-rotator']));
+  return { items, findings };
 }
 
 async function examineStore(store: EstateStore, vitals: readonly Vitals[], outboxMaxAgeMs: number) {

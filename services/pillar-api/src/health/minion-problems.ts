@@ -40,8 +40,8 @@ export async function examineMinions(
   { gap, refusals }: { gap: Gap | undefined; refusals: readonly RedisRefusal[] },
   silenceMs: number,
   nowMs = Date.now(),
-): Promise<{ findings: Finding[]; counts: MinionCounts }> {
-  const { incarnation } = await readClock(store);
+): Promise<{ findings: Finding[]; counts: MinionCounts; estate: { tick: number; masters: number } }> {
+  const { incarnation, tick } = await readClock(store);
   const sample = (filter: StateFilter) => readSample(store, incarnation, filter);
   const masters = (await store.listMasters()).map(({ id }) => id);
   const [reports, states, rejected, ...failed] = await Promise.all([
@@ -60,6 +60,7 @@ export async function examineMinions(
   return {
     findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent, ...lockedOut],
     counts: { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) },
+    estate: { tick, masters: masters.length },
   };
 }
 

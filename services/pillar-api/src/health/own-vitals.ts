@@ -16,6 +16,7 @@ type Settings = Pick<PillarApiConfig, 'store'> &
 export function createOwnVitals(
   config: Settings,
   estate: Pick<EstateStore, 'listMembers'>,
+  countRequests: () => Promise<number>,
 ): () => Promise<OwnVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   const read = createVitalsReader({
@@ -29,6 +30,7 @@ export function createOwnVitals(
   });
   return async () => ({
     ...(await read()),
+    requests: await countRequests(),
     members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),
   });
 }

@@ -5,12 +5,11 @@ import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
 import { listBridgeKeyUses } from './judge-bridge-keys.ts';
 import { listIssuerStates } from './judge-issuers.ts';
+import { describeParts } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
-export function reportHealth(
-  { findings, survey, minions }: Examination,
-  { access, tokenId }: Principal,
-): HealthReport {
+export function reportHealth(examination: Examination, { access, tokenId }: Principal): HealthReport {
+  const { findings, survey, minions, rotations } = examination;
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
     ({ check, about }) => check !== 'token' || about === tokenId || access.whole.has('token:read'),
@@ -24,6 +23,8 @@ export function reportHealth(
     at: viewTime(Date.now()),
     problems: listProblems(visible),
     ...(minions && { minions }),
+    parts: describeParts(examination),
+    ...(rotations && { rotations }),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
       .map(({ service, host, hook_runner }) => ({

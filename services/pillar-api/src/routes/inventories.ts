@@ -1,4 +1,5 @@
 import {
+  AUDIT_UNCHANGED,
   ColonnadeError,
   clipText,
   decodeTree,
@@ -15,7 +16,7 @@ import type { z } from 'zod';
 import { requireSender } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { estateEvent, inventoryEvent, minionPath } from '../estate/estate-events.ts';
-import { summarise } from '../estate/reasons.ts';
+import { annotate, summarise } from '../estate/reasons.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
@@ -53,6 +54,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
             'already_exists',
             'the minion is registered, so only_new keeps its inventory',
           );
+        if (isSame) annotate({ [AUDIT_UNCHANGED]: 'true' });
         const state = minion === undefined ? 'pending' : 'accepted';
         const expect = before === undefined ? 'absent' : undefined;
         const { clock, atMs } = await estate.submit({

@@ -20,7 +20,7 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
   const countMinions = createMinionCounter(estate);
   const warnOfUnplaced = watchUnplaced(estate);
   return [
-    implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
+    implement('GET /audit', async ({ query: { limit: rows, cursor, notes, routine, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
       const asked = {
         ...filter,
@@ -29,14 +29,21 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
         ...(notes === 'show' && { with_notes: true }),
       };
       const search = (more = {}) => searchAudit(bus, { ...asked, ...more }, call);
-      // An audit-sink from an earlier release rejects `with_outcome`.
-      const { next, ...page } = await (notes === 'show'
-        ? search({ with_outcome: true }).catch((thrown: unknown) =>
-            thrown instanceof ColonnadeError && thrown.code === 'bad_request'
-              ? search()
-              : Promise.reject(thrown),
-          )
-        : search());
+      const orWith = (more: object) => (thrown: unknown) =>
+        thrown instanceof ColonnadeError && thrown.code === 'bad_request'
+          ? search(more)
+          : Promise.reject(thrown);
+      const outcome = notes === 'show' ? { with_outcome: true } : {};
+      const newest = {
+        ...(notes === 'show' && { with_cluster: true }),
+        ...(routine === 'omit' && { omit_routine: true }),
+      };
+      // An audit-sink from an earlier release rejects the fields that it doesn't know.
+      const { next, ...page } = await (Object.keys(newest).length === 0
+        ? search()
+        : search({ ...outcome, ...newest })
+            .catch(orWith(outcome))
+            .catch(orWith({})));
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => {

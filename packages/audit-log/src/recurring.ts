@@ -1,0 +1,24 @@
+import type { ParsedEvent } from './read-message.ts';
+import { isUnchanged, originOf, summarise } from './summarise.ts';
+
+/** Workloads make these requests all day, and none of them changes the estate. */
+const OF_WORKLOADS: ReadonlySet<string> = new Set([
+  'events',
+  'events/next',
+  'events/ack',
+  'identity/token',
+  'identity/renew',
+]);
+/** A cluster's own components write these continually. The same write by a person is worth seeing. */
+const OF_COMPONENTS =
+  /^(leases|events|endpoints|endpointslices|tokenreviews|subjectaccessreviews|[a-z]+\/status)$/u;
+
+/** Whether a successful write is one that programs repeat by themselves, such as the renewal of a lease. */
+export function isRecurring(event: ParsedEvent): boolean {
+  const { kind, verb, resource, user } = summarise(event);
+  if (kind !== 'change' || verb.startsWith('delete')) return false;
+  if (originOf(event).cluster === undefined) return isUnchanged(event) || OF_WORKLOADS.has(resource);
+  // Leader election renews a lease under whatever name the program's kubeconfig has.
+  if (resource === 'leases' && verb === 'update') return true;
+  return user.startsWith('system:') && user !== 'system:anonymous' && OF_COMPONENTS.test(resource);
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { judgeFlows } from '@colonnade/bus/judge-flows';
+import { type FlowName, unanswering } from '@colonnade/contracts';
+import { partOf } from './part-of.ts';
+import { describeParts } from './parts.ts';
+
+test('without NATS and the store, only the process that responds counts as working', () => {
+  const parts = describeParts({
+    findings: [unanswering('NATS', 'No NATS', ''), unanswering('The store', 'No store', '')],
+    survey: undefined,
+    minions: undefined,
+    estate: undefined,
+    optional: undefined,
+    rotations: undefined,
+    hasExchange: true,
+  });
+  assert.deepEqual(
+    parts.filter(({ state }) => state !== 'unknown'),
+    [
+      { name: 'pillar-api', state: 'working', problems: [] },
+      { name: 'nats', state: 'down', problems: ['No NATS'] },
+      { name: 'store', state: 'down', problems: ['No store'] },
+    ],
+  );
+});
+
+test('a failing flow is blamed on its subject if that is a part, and otherwise on its service', () => {
+  const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
+  const blame = (name: FlowName, about: string) =>
+    judgeFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(partOf);
+  assert.deepEqual(
+    [
+      ...blame('audit_backend', 'webhook'),
+      ...blame('audit_backend', 'file'),
+      ...blame('reader', 'AUDIT/copy'),
+      ...blame('job', 'pruneLogs'),
+      ...blame('store', ''),
+      ...blame('inbox', 'crypto-kms'),
+      ...blame('merges', 'hook-runner'),
+    ],
+    ['audit-webhook', 'audit-log', 'audit-log', 'audit-sink', 'store', 'exchange', 'pillar-merger'],
+  );
+});

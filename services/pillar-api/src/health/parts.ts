@@ -1,0 +1,128 @@
+import { AUDIT_STREAM, type Finding, type Part, type PartName } from '@colonnade/contracts';
+import type { Examination } from './examine.ts';
+import { partOf } from './part-of.ts';
+
+type Evidence = Pick<Part, 'state' | 'note' | 'count'>;
+type Survey = NonNullable<Examination['survey']>;
+
+const unknown = (note: string): Evidence => ({ state: 'unknown', note });
+const NO_NATS = unknown('NATS is unreachable, so there is no report.');
+const NO_STREAMS = unknown("NATS's streams cannot be read.");
+const NO_STORE = unknown('The store is unreachable.');
+const sum = (counts: readonly number[]) => counts.reduce((total, one) => total + one, 0);
+
+/** Gives each part a state, from its problems and from the evidence that it works. */
+export function describeParts(seen: Examination): Part[] {
+  const { survey, estate } = seen;
+  const redis = observeRedis(survey);
+  const evidence: Record<PartName, Evidence> = {
+    'pillar-api': survey ? observeService('pillar-api', seen) : { state: 'working' },
+    'pillar-merger': observeService('pillar-merger', seen),
+    'crypto-kms': observeService('crypto-kms', seen),
+    'hook-runner': observeService('hook-runner', seen),
+    'audit-sink': observeService('audit-sink', seen),
+    'tls-rotator': observeService('tls-rotator', seen),
+    nats: observeNats(survey),
+    redis,
+    store: estate ? { state: 'working', count: estate.tick } : { state: 'down' },
+    exchange: observeExchange(seen),
+    masters: observeMasters(seen, redis),
+    'audit-log': observeBackend('file', survey),
+    'audit-webhook': observeBackend('webhook', survey),
+  };
+  const problems = Map.groupBy(
+    seen.findings.filter(({ problem }) => problem !== undefined),
+    partOf,
+  );
+  return (Object.keys(evidence) as PartName[]).map((name) => judge(name, evidence[name], problems.get(name)));
+}
+
+function judge(name: PartName, evidence: Evidence, findings: readonly Finding[] = []): Part {
+  const problems = findings.flatMap(({ problem }) => problem ?? []);
+  const part = { name, ...evidence, problems: problems.map(({ title }) => title) };
+  if (evidence.state === 'down' || problems.length === 0) return part;
+  return { ...part, state: problems.some(({ urgency }) => urgency === 'now') ? 'failing' : 'warning' };
+}
+
+function observeService(service: PartName, { survey, findings, optional }: Examination): Evidence {
+  if (survey === undefined) return NO_NATS;
+  const processes = survey.services.filter(({ name }) => name === service);
+  if (processes.length === 0) {
+    if (service !== 'tls-rotator' || optional?.includes(service)) return { state: 'down' };
+    return optional === undefined ? NO_STORE : { state: 'absent' };
+  }
+  const reports = survey.vitals.filter(
+    (one) => one.service === service && one.hook_runner?.role !== 'standby',
+  );
+  if (reports.length < processes.length) return unknown('It answers pings, but sent no report.');
+  const count = countOf(service, survey);
+  const unready = new Set(reports.flatMap((one) => one.unready ?? []).map(({ check }) => check));
+  if (unready.size > 0)
+    return { state: 'warning', note: `It is not ready. Failing checks: ${[...unready].join(', ')}.`, count };
+  const isUnread = findings.some(({ lacks = [] }) => lacks.some((one) => one === service));
+  return isUnread
+    ? unknown('It answers pings, but its work cannot be checked.')
+    : { state: 'working', count };
+}
+
+function countOf(service: PartName, { services, vitals, consumers }: Survey): number | undefined {
+  if (service === 'tls-rotator') return undefined;
+  if (service === 'crypto-kms')
+    return sum(services.filter(({ name }) => name === service).map((one) => one.requests));
+  if (service === 'hook-runner' || service === 'audit-sink') {
+    const readers = consumers.filter(({ name }) => name === (service === 'audit-sink' ? 'file' : service));
+    return readers.length === 0 ? undefined : sum(readers.map(({ handledSeq }) => handledSeq));
+  }
+  const counts = vitals.filter((one) => one.service === service).map(({ requests }) => requests);
+  return counts.every((one) => one !== undefined) ? sum(counts) : undefined;
+}
+
+function observeNats(survey: Survey | undefined): Evidence {
+  if (survey === undefined) return { state: 'down' };
+  if (survey.storageFault !== undefined) return NO_STREAMS;
+  return { state: 'working', count: sum(survey.streams.map(({ lastSeq }) => lastSeq)) };
+}
+
+/** Only the mergers talk to Redis, so their reports are the only evidence. */
+function observeRedis(survey: Survey | undefined): Evidence {
+  const mergers = survey?.vitals.filter(({ service }) => service === 'pillar-merger') ?? [];
+  if (mergers.length === 0) return unknown('Only pillar-merger can see Redis, and it sent no report.');
+  const works = mergers.some(
+    ({ bridge_fault, unready = [] }) =>
+      bridge_fault === undefined && !unready.some(({ check }) => check === 'bridge'),
+  );
+  return works ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
+}
+
+function observeExchange({ hasExchange, estate, findings }: Examination): Evidence {
+  if (!hasExchange) return { state: 'absent' };
+  if (findings.some(({ lacks }) => lacks?.includes('exchange'))) return { state: 'down' };
+  return estate ? { state: 'working' } : NO_STORE;
+}
+
+function observeMasters({ estate, minions }: Examination, redis: Evidence): Evidence {
+  if (estate === undefined) return NO_STORE;
+  if (estate.masters === 0) return { state: 'absent' };
+  if (!minions?.last_served_at) return unknown('No master has received a pillar yet.');
+  return redis.state === 'working'
+    ? { state: 'working' }
+    : unknown('Their requests may not reach pillar-merger.');
+}
+
+function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined): Evidence {
+  if (survey === undefined) return NO_NATS;
+  if (survey.storageFault !== undefined) return NO_STREAMS;
+  const reader = survey.consumers.find(({ stream, name }) => stream === AUDIT_STREAM && name === backend);
+  if (reader === undefined) return { state: 'absent' };
+  const sinks = survey.vitals.filter(({ service }) => service === 'audit-sink');
+  if (sinks.length === 0) return unknown('Only audit-sink can see it, and it sent no report.');
+  // The webhook's position proves nothing, because it also advances past the records that were skipped.
+  const count = backend === 'file' ? reader.handledSeq : sum(sinks.map((one) => one.webhook_records ?? 0));
+  const failures = sinks
+    .flatMap(({ flows = [] }) => flows)
+    .find(({ name, about }) => name === 'audit_backend' && about === backend)?.failures;
+  if (failures) return { state: 'warning', note: `Last error: ${failures.error}`, count };
+  return count > 0
+    ? { state: 'working', count }
+    : unknown('It has accepted no record since audit-sink started.');
+}
