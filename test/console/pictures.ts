@@ -1,16 +1,39 @@
-// `node test/console/pictures.ts DIR [SCENE…]` takes screenshots of the console in dark mode, in light mode and on a
-// phone. The README shows minion-dark.png.
+// `node test/console/pictures.ts DIR [SCENE…]` takes screenshots of the console on a laptop and on a phone, in
+// light and dark mode. The manual shows minion-dark.png and diagram.png. The rotation needs root.
 import path from 'node:path';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { skipWithoutKube } from '../support/find-kube.ts';
+import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
+import { writeEstate } from '../support/stack.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE, settle } from './browser.ts';
 import { addUser, fillStory, holdBackValue, MASTER, SHOP, writeHook } from './estate.ts';
 import { scenesOf } from './scenes.ts';
+import { startSystem } from './system-estate.ts';
+
+const LAPTOP = { width: 1366, height: 768 };
+const HIDDEN_PX = "document.querySelector('main').scrollHeight - document.querySelector('main').clientHeight";
+const LOOKS = [
+  ['light', 'light', LAPTOP],
+  ['dark', 'dark', LAPTOP],
+  ['phone', 'light', PHONE],
+  ['phone-dark', 'dark', PHONE],
+] as const;
 
 const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slice(2);
 
-await using world = await stackForTests({ exchangePort: 0 });
+await using system = await startSystem();
+const { world } = system;
+await using browser = await launchBrowser();
+const tab = await openTab(browser, world.stack.api.url);
+const { page } = tab;
+await tab.signIn(world.stack.secrets.adminToken);
+const open = (screen: string, text: string | RegExp) => async () => {
+  await tab.go(screen);
+  await tab.sees(text);
+  await settle(page);
+};
+await take({ 'empty-overview': open('overview', 'Get started') });
+
 const pids = await fillStory(world);
-await holdBackValue(world);
 const scoped = await addUser(world, {
   sub: 'web-team',
   scoped_roles: [{ role: 'editor', tgt_types: ['root'], name_prefixes: ['web_'] }],
@@ -21,8 +44,6 @@ const { api } = await addUser(world, {
   expires_in_s: 40 * 86_400,
 });
 const write = writeEstate(api);
-await writeHook(world, 'echo "no route to lb-2.example" >&2; exit 1');
-await write.minion(MASTER, 'db-1.example', ['databases']);
 const { pid } = await write.pillar(
   { tgt_type: 'collection', collection_id: 'databases' },
   'max_connections',
@@ -32,16 +53,27 @@ await write.update(pid, 400n);
 await api.call('POST', `/pillars/${pids.get('shops/db_password')}/reveal`);
 await api.send('GET', '/tokens');
 
-await using browser = await launchBrowser();
-const tab = await openTab(browser, world.stack.api.url);
-const { page } = tab;
-await tab.signIn(world.stack.secrets.adminToken);
-const open = (screen: string, text: string | RegExp) => async () => {
-  await tab.go(screen);
-  await tab.sees(text);
-  await settle(page);
-};
+const bridge = world.bridge(await world.addMaster('salt-north'));
 const scenes = {
+  tasks: open('system/tasks', 'Running'),
+  async task() {
+    await tab.go('system/tasks');
+    await page.getByRole('link', { name: 'deploy' }).first().click();
+    await tab.sees('Pillarenv');
+  },
+  events: open('system/events', 'shop:order.*'),
+  'dead-letters': open('system/events/billing', 'order-1042'),
+  async hooks() {
+    await open('system/generations', 'got a warning from')();
+    await tab.button('Details').first().click();
+    await settle(page);
+  },
+  audit: open('system/audit', 'Last error'),
+  certificates: open('system/certificates', 'Rotates certificates'),
+  masters: open('system/masters', 'salt-north'),
+  nats: open('system/nats', 'Readers'),
+  store: open('system/api', 'Holds the estate'),
+  trouble: open('system', 'Urgent problem'),
   pillar: open(`pillars/${pids.get('shops/payment_host')}`, 'Get this value'),
   shops: open('collections/shops', 'payment_host'),
   tree: open(`${SHOP}?key=nginx`, 'timeout_s'),
@@ -89,17 +121,50 @@ const scenes = {
     await tab.sees('Not live since');
   },
 };
-for (const [name, show] of Object.entries(scenes)) {
-  if (wanted.length > 0 && !wanted.includes(name)) continue;
-  await show();
-  await page.mouse.move(0, 0);
-  for (const look of ['light', 'dark', 'phone'] as const) {
-    await page.emulateMedia({ colorScheme: look === 'dark' ? 'dark' : 'light' });
-    await page.setViewportSize(look === 'phone' ? PHONE : DESKTOP);
-    await page.screenshot({ path: path.join(dir, `${name}-${look}.png`) });
+
+await take({
+  fresh: open('system', 'Not running'),
+  'fresh-certificates': open('system/certificates', '--kubeconfig'),
+});
+await system.addTasks();
+const canRotate = !(await skipWithoutKube()) && !skipWithoutNodes();
+if (canRotate) await system.beginRotation();
+await take({
+  async system() {
+    await open('system', canRotate ? 'rotation in progress' : 'Not running')();
+    for (let n = 0; n < 20; n++) await bridge.ask({ minionId: `edge-${n}.example`, pillarenv: 'auto' });
+    await page.locator('.from-masters.moving').waitFor();
+    await tab.sees('Last pillar');
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await page.setViewportSize({ ...LAPTOP, width: 1200 });
+    await page.locator('.diagram').screenshot({ path: path.join(dir, 'diagram.png') });
+  },
+});
+
+await holdBackValue(world);
+await writeHook(world, 'echo "no route to lb-2.example" >&2; exit 1');
+await writeHook(world, 'echo "the CMDB is slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
+await write.minion(MASTER, 'db-1.example', ['databases']);
+await system.addDeadLetters(['order-1041', 'order-1042']);
+await system.sendFromCluster([['admin', 'update', 'ingresstlses', 'common-tls']]);
+system.receiver.audit = 503;
+await take(scenes);
+
+async function take(some: Record<string, () => Promise<unknown>>): Promise<void> {
+  for (const [name, show] of Object.entries(some)) {
+    if (wanted.length > 0 && !wanted.includes(name)) continue;
+    await show();
+    await page.mouse.move(0, 0);
+    for (const [look, colorScheme, size] of LOOKS) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize(size);
+      const hidden = await page.evaluate<number>(HIDDEN_PX);
+      await page.setViewportSize({ ...size, height: size.height + hidden });
+      await page.screenshot({ path: path.join(dir, `${name}-${look}.png`) });
+    }
+    await page.setViewportSize(DESKTOP);
+    await page.keyboard.press('Escape');
+    if (name === 'preview') await tab.button('Discard').click();
+    console.log(name, ...tab.faults.splice(0));
   }
-  await page.setViewportSize(DESKTOP);
-  await page.keyboard.press('Escape');
-  if (name === 'preview') await tab.button('Discard').click();
-  console.log(name, ...tab.faults.splice(0));
 }

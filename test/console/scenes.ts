@@ -31,7 +31,7 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
     minions: () => open('minions', 'on 2 masters'),
     collections: () => open('collections/offices', 'Policy definitions'),
     activity: () => open('activity', 'created'),
-    health: () => open('health', 'Last version').then(() => sees('minion.*')),
+    health: () => open('health', 'Last version'),
     async search() {
       await open('pillars/unknown', 'Could not find');
       await page.keyboard.press('Control+k');

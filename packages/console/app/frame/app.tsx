@@ -12,20 +12,22 @@ import { EmptyState, NotCovered } from '../parts/states.tsx';
 import { Toast } from '../parts/toast.tsx';
 import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
-import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
 import { Minions } from '../screens/minions/minions.tsx';
 import { Overview } from '../screens/overview/overview.tsx';
 import { Pillar } from '../screens/pillar/pillar.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
+import { System } from '../screens/system/system.tsx';
+import { isView } from '../screens/system/views.ts';
 import { Tokens } from '../screens/tokens/tokens.tsx';
 import { offeredScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
 
-const HEALTH_SCREEN_MS = 3000;
+const HEALTH_VIEW_MS = 3000;
+const SYSTEM_MS = 5000;
 const BADGE_MS = 60_000;
 
 export function App() {
@@ -35,11 +37,13 @@ export function App() {
 function Console() {
   const { path } = address.value;
   const [screen = 'overview'] = path;
-  const isHealth = screen === 'health';
+  const view = viewOf(path);
+  const everyMs =
+    view === 'health' ? HEALTH_VIEW_MS : view === undefined || view === 'tasks' ? BADGE_MS : SYSTEM_MS;
   const health = useLoad(
     (signal) => (seesEstate() ? call('GET /health', { signal }) : undefined),
-    [isHealth],
-    isHealth ? HEALTH_SCREEN_MS : BADGE_MS,
+    [everyMs],
+    everyMs,
   );
   const waiting = useLoad(readWaiting, [screen === 'proposals' && linkTo(path)], BADGE_MS);
   useRoleTree();
@@ -50,17 +54,23 @@ function Console() {
   return (
     <>
       <TopBar
-        screen={screen}
-        counts={{ health: health.data?.problems.length, proposals: waiting.data?.length }}
+        screen={view === undefined ? screen : 'system'}
+        counts={{ system: health.data?.problems.length, proposals: waiting.data?.length }}
       />
       <main tabIndex={-1}>
-        <Screen key={screen} path={path} health={health} />
+        <Screen key={view === undefined ? screen : 'system'} path={path} health={health} />
       </main>
       <EditorHost />
       <WriteDialog />
       <Toast />
     </>
   );
+}
+
+/** Returns the view of the System screen that a path names. Health has an address of its own. */
+function viewOf([screen, view = 'diagram']: readonly string[]) {
+  if (screen === 'health') return screen;
+  return screen === 'system' && isView(view) ? view : undefined;
 }
 
 function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
@@ -74,7 +84,8 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
       </EmptyState>
     );
   }
-  if (screen === 'health' && !seesEstate()) return <NotCovered what="the health of the installation" />;
+  const view = viewOf(path);
+  if (view && !seesEstate()) return <NotCovered what="the state of the installation" />;
   if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="everything a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
@@ -84,7 +95,7 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   if (screen === 'proposals') return first ? <Proposal key={first} id={first} /> : <Proposals />;
   if (screen === 'tokens') return <Tokens />;
   if (screen === 'activity') return <Activity />;
-  if (screen === 'health') return <Health report={health} />;
+  if (view) return <System view={view} item={second} health={health} />;
   return (
     <EmptyState title="There is no such screen">
       <a href={linkTo(['overview'])}>Go to the overview</a>

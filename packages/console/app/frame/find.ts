@@ -1,6 +1,6 @@
 import { orderedText, type Value } from '@colonnade/value/json';
 import { outlineOf } from '@colonnade/value/outline';
-import { call } from '../api/client.ts';
+import { call, seesEstate } from '../api/client.ts';
 import { PAGE_ROWS, readPages } from '../api/load.ts';
 import { linkTo } from '../lib/address.ts';
 import { leavesOfOutline } from '../lib/fields.ts';
@@ -8,6 +8,7 @@ import { definitionOf } from '../lib/policies.ts';
 import { describeScope, hostOf } from '../lib/scopes.ts';
 import { showBriefly } from '../lib/values.ts';
 import type { IconName } from '../parts/icon.tsx';
+import { isView, linkToView, VIEWS } from '../screens/system/views.ts';
 import { offeredScreens } from './screens.ts';
 
 const EACH = 6;
@@ -25,9 +26,7 @@ export type Hit = { icon: IconName; kind: string; name: string; note: string; li
  */
 export async function findEverything(text: string, signal: AbortSignal): Promise<Hit[]> {
   const wanted = text.toLowerCase();
-  const screens = offeredScreens()
-    .filter(({ id }) => id.startsWith(wanted))
-    .map(({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }));
+  const screens = findScreens(wanted);
   if (text === '' || text === '=') return screens;
   await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
   if (text.startsWith('=')) return await findPillars({ value: text.slice(1).trim() }, signal);
@@ -39,6 +38,26 @@ export async function findEverything(text: string, signal: AbortSignal): Promise
   const rank = ({ name }: Hit) => [hostOf(name), name].findLastIndex((one) => one.toLowerCase() === wanted);
   const bestFirst = (hits: Hit[]) => hits.sort((a, b) => rank(b) - rank(a));
   return bestFirst([...found, screens].flatMap((hits) => bestFirst(hits).slice(0, EACH)));
+}
+
+/** The views of the System screen appear only once the user has typed something. */
+function findScreens(wanted: string): Hit[] {
+  const screens = offeredScreens()
+    .filter(({ id }) => id.startsWith(wanted))
+    .map(({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }));
+  const views = Object.keys(VIEWS)
+    .filter(isView)
+    .filter((id) => wanted !== '' && seesEstate() && id.startsWith(wanted))
+    .map(
+      (id): Hit => ({
+        icon: 'system',
+        kind: 'screen',
+        name: VIEWS[id].title,
+        note: '',
+        link: linkToView(id),
+      }),
+    );
+  return [...screens, ...views];
 }
 
 async function findMinions(search: string, signal: AbortSignal): Promise<Hit[]> {

@@ -6,7 +6,7 @@ const SCREENS = [
   { id: 'collections', title: 'Collections' },
   { id: 'proposals', title: 'Proposals' },
   { id: 'activity', title: 'Activity' },
-  { id: 'health', title: 'Health', isOffered: seesEstate },
+  { id: 'system', title: 'System', isOffered: seesEstate },
   { id: 'tokens', title: 'Tokens', isOffered: () => may('token:read') },
 ] as const;
 

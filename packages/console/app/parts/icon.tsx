@@ -15,6 +15,9 @@ const PATHS = {
   failed: CROSS,
   close: CROSS,
   soon: 'M8 2.5 14.5 13.5h-13zM8 6.5v3.2M8 11.4v.4',
+  absent: 'M4 8h8',
+  unknown: 'M5 5.5a3 3 0 1 1 4.3 2.7C8.5 8.6 8 9 8 10M8 13.2v.3',
+  idle: 'M6 4v8M10 4v8',
   ok: 'M3 8.5 6.5 12 13 4.5',
   run: 'M5 3.5v9l7-4.5z',
   change: 'M3 13l.7-3L11 2.7 13.3 5 6 12.3 3 13Z',
@@ -24,7 +27,7 @@ const PATHS = {
   tokens: 'M5 13.5a2.8 2.8 0 1 0 0-5.6 2.8 2.8 0 0 0 0 5.6ZM7 8.7 13 2.7M11 4.7l2 2',
   proposals: 'M2.5 2.5h11v9h-6l-3 2.5v-2.5h-2zM5.5 7l2 2 3-4',
   activity: 'M1.5 8h3l2-5 3 10 2-5h3',
-  health: 'M8 13.5S2 10 2 5.8A3 3 0 0 1 8 5a3 3 0 0 1 6 .8C14 10 8 13.5 8 13.5Z',
+  system: 'M2 5.5 8 2l6 3.5zM2 13.5h12M4 8v3M8 8v3M12 8v3',
 };
 
 export type IconName = keyof typeof PATHS;

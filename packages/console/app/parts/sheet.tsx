@@ -1,38 +1,45 @@
 import type { ComponentChildren } from 'preact';
 
-type SheetProps<T> = {
+type TableProps<T> = {
   title: string;
   rows: readonly T[];
   columns: Record<string, (row: T) => ComponentChildren>;
-  empty?: ComponentChildren;
 };
 
-export function Sheet<T>({ title, rows, columns, empty = 'None.' }: SheetProps<T>) {
+/** On a phone, a table with more columns than this shows each row as a list. */
+const MOST_COLUMNS = 4;
+
+export function Sheet<T>({ empty = 'None.', ...table }: TableProps<T> & { empty?: ComponentChildren }) {
   return (
     <section class="sheet">
-      <h2>{title}</h2>
-      {rows.length === 0 ? (
-        <p class="faint">{empty}</p>
-      ) : (
-        <table aria-label={title}>
-          <thead>
-            <tr>
-              {Object.keys(columns).map((name) => (
-                <th key={name}>{name}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map((row) => (
-              <tr>
-                {Object.entries(columns).map(([name, cell]) => (
-                  <td key={name}>{cell(row)}</td>
-                ))}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      <h2>{table.title}</h2>
+      {table.rows.length === 0 ? <p class="faint">{empty}</p> : <Table {...table} />}
     </section>
+  );
+}
+
+export function Table<T>({ title, rows, columns }: TableProps<T>) {
+  const names = Object.keys(columns);
+  return (
+    <table aria-label={title} class={names.length > MOST_COLUMNS ? 'stacks' : undefined}>
+      <thead>
+        <tr>
+          {names.map((name) => (
+            <th key={name}>{name}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr>
+            {Object.entries(columns).map(([name, cell]) => (
+              <td key={name} data-name={name}>
+                {cell(row)}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
   );
 }

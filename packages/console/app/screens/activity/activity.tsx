@@ -31,8 +31,8 @@ const AUDIT_VIEWS = {
 
 /** The Activity screen. New entries appear only when the user asks for them. */
 export function Activity() {
-  const { show, user, name, since, until } = address.value.query;
-  const filter = { show, user, name, since, until };
+  const { show, user, name, cluster, since, until } = address.value.query;
+  const filter = { show, user, name, cluster, since, until };
   const loaded = usePages((cursor, signal) => readEntries(filter, cursor, signal), Object.values(filter));
   const waiting = useWaiting(filter, loaded.isStale ? undefined : loaded.data);
   const showNews = () => {
@@ -56,7 +56,13 @@ export function Activity() {
         <div class="feed">
           {show !== 'hooks' && show !== 'generations' && <Filters {...filter} />}
           <Await loaded={loaded} what="the activity">
-            {(entries) => <Days entries={entries} more={loaded.more} />}
+            {(entries) => (
+              <Days
+                entries={entries}
+                more={loaded.more}
+                isFiltered={Boolean(user || name || cluster || since || until)}
+              />
+            )}
           </Await>
         </div>
         <News text={waiting > 0 && `Show ${waiting} new`} onShow={showNews} />
@@ -88,7 +94,7 @@ function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
 }
 
 function Filters(filter: EntryFilter) {
-  const text = (field: 'user' | 'name', label: string) => (
+  const text = (field: 'user' | 'name' | 'cluster', label: string) => (
     <label>
       {label}
       <input
@@ -123,6 +129,7 @@ function Filters(filter: EntryFilter) {
     <div class="filters">
       {text('user', 'User')}
       {text('name', 'Pillar or object')}
+      {mayEverywhere('audit:read') && filter.show !== 'pillars' && text('cluster', 'Kubernetes cluster')}
       {time('since', 'From')}
       {time('until', 'Until')}
       {!mayEverywhere('audit:read') && (
@@ -136,7 +143,7 @@ function Filters(filter: EntryFilter) {
   );
 }
 
-function Days({ entries, more }: { entries: Entry[]; more?: () => void }) {
+function Days({ entries, more, isFiltered }: { entries: Entry[]; more?: () => void; isFiltered: boolean }) {
   const first = new Set(entries.filter(({ pid }) => pid).slice(0, WITH_VALUES));
   return (
     <>
@@ -151,7 +158,10 @@ function Days({ entries, more }: { entries: Entry[]; more?: () => void }) {
         </section>
       ))}
       {entries.length === 0 && (
-        <p class="none">Nothing {more ? 'found so far' : 'matches. Try fewer filters'}.</p>
+        <p class="none">
+          Nothing{' '}
+          {more ? 'found so far' : isFiltered ? 'matches. Try fewer filters' : 'has happened here yet'}.
+        </p>
       )}
       {more && (
         <Button class="older" onClick={more}>

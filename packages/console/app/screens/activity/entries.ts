@@ -19,7 +19,14 @@ const MAX_PILLARS = 500;
 const MAX_READ = 5000;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
-export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'since' | 'until', string>>;
+const RUNS = {
+  running: { kind: 'run', verb: 'is running' },
+  ok: { kind: 'run', verb: 'ran' },
+  warning: { kind: 'soon', verb: 'got a warning from' },
+  error: { kind: 'failed', verb: 'failed in' },
+} as const;
+
+export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'cluster' | 'since' | 'until', string>>;
 type Page = { items: Entry[]; next_cursor: string | null };
 
 /**
@@ -41,12 +48,14 @@ export async function readEntries(
   if (show === 'deleted') return await readDeleted(filter.name, signal);
   if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, isPoll, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
-  const find = (notes?: 'show') =>
-    call('GET /audit', { query: { ...filter, ...query, kind, notes }, signal });
-  // During an upgrade, an older process rejects the `notes` parameter.
-  const found = await find('show').catch((thrown) =>
-    hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find() : Promise.reject(thrown),
-  );
+  const find = (more: { notes?: 'show'; routine?: 'omit' }) =>
+    call('GET /audit', { query: { ...filter, ...query, kind, ...more }, signal });
+  // During an upgrade, an older process rejects the parameters that it doesn't know.
+  const orWith = (more: { notes?: 'show' }) => (thrown: unknown) =>
+    hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find(more) : Promise.reject(thrown);
+  const found = await find({ notes: 'show', routine: show === 'all' ? undefined : 'omit' })
+    .catch(orWith({ notes: 'show' }))
+    .catch(orWith({}));
   const items = show === 'all' ? found.items : withoutRepeats(found.items);
   const page = mapPage({ ...found, items }, fromAudit);
   if (found.unverified === 0) return page;
@@ -168,13 +177,16 @@ function fromPillar(pillar: Written): Entry {
 
 function fromAudit(found: AuditEntry): Entry {
   const record = withoutProposalId(found);
-  const { audit_id: id, at, kind, user, verb, uid, uri, notes, outcome, facts } = record;
-  const [resource = ''] = record.resource.split('/');
+  const { audit_id: id, at, kind, user, verb, uid, uri, notes, outcome, facts, cluster } = record;
+  // A cluster's resource may have the same name as one of Colonnade's.
+  const [resource = ''] = cluster === undefined ? record.resource.split('/') : [];
   return {
     id: `${id} ${at} ${uri}`,
     at,
     kind,
-    user,
+    // A host has no name until it has exchanged its enrollment or its key for a token.
+    user: user === 'enrolment' && resource === 'identity' ? 'A host' : user,
+    cluster,
     ...describeAction(record),
     link: linkOf(resource, record),
     reason: notes?.reason,
@@ -213,14 +225,14 @@ function fromRun({
     hook,
     `${reason}, ${duration_ms} ms\n${message}`,
   ]);
-  const deed = `${status === null ? 'is running' : status === 'error' ? 'failed in' : 'ran'} the hooks of`;
+  const { kind, verb } = RUNS[status ?? 'running'];
   const details = { Run: id, 'Event ID': eventId, Fault: fault, ...Object.fromEntries(hooks) };
   return {
     id,
     at,
-    kind: status === 'error' ? 'failed' : 'run',
+    kind,
     user: 'hook-runner',
-    deed,
+    deed: `${verb} the hooks of`,
     object: event,
     place: subject,
     details,
@@ -239,6 +251,6 @@ function fromGeneration({
     status === 'failed'
       ? `failed to generate policies${failed_count > 0 ? ` for ${formatCount(failed_count, 'minion')}` : ''}`
       : `generated policies for ${formatCount(updated_count, 'minion')}`;
-  const details = { Generation: id, 'Left behind': formatCount(failed_count, 'minion'), Reason: reason };
-  return { id, at: id, kind, user: 'hook-runner', deed, object: '', details };
+  const details = { Generation: id, Reason: reason };
+  return { id, at: id, kind, user: 'hook-runner', deed, object: '', generation: id, details };
 }

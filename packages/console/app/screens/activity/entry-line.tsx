@@ -11,6 +11,7 @@ import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { InEmergency } from '../../parts/in-emergency.tsx';
 import type { Entry } from './entry.ts';
+import { GenerationMinions } from './generation-minions.tsx';
 import { maskSealed, wordEntry } from './wording.ts';
 
 /** A version matches an audit record if the same user wrote it at most this long before the record. */
@@ -33,6 +34,13 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
       <Time at={at} format={formatClock} />
       <Icon name={kind} />
       <p>
+        {entry.cluster !== undefined && (
+          <>
+            <a class="kind" href={linkTo(['activity'], { cluster: entry.cluster })}>
+              cluster {showName(entry.cluster)}
+            </a>{' '}
+          </>
+        )}
         <b>{user}</b> {deed}
         {object && ' '}
         {link ? (
@@ -78,6 +86,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
               <dd class="mono">{text}</dd>
             </div>
           ))}
+          {entry.generation && <GenerationMinions id={entry.generation} />}
         </dl>
       )}
     </li>

@@ -4,8 +4,12 @@ import type { AuditEntry } from '@colonnade/contracts';
 export type Entry = {
   id: string;
   at: string;
-  kind: AuditEntry['kind'] | 'run';
+  kind: AuditEntry['kind'] | 'run' | 'soon';
   user: string;
+  /** Set if the user and the object belong to a Kubernetes cluster. */
+  cluster?: string;
+  /** Set if the entry is a generation. */
+  generation?: string;
   deed: string;
   object: string;
   link?: string;

@@ -63,7 +63,7 @@ function NoMinions() {
       {may('master:write') ? (
         <>
           <p>Register a Salt master. Its minions appear when they first ask for their pillar.</p>
-          <code>colonnade master --help</code>
+          <code>colonnade master create NAME --save DIR</code>
         </>
       ) : (
         <p>The minions of a registered Salt master appear when they first ask for their pillar.</p>

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { Loaded } from '../../api/load.ts';
 
-const ROWS_SHOWN = 8;
+export const ROWS_SHOWN = 8;
 
 type CardProps<T> = {
   title: string;

@@ -12,7 +12,8 @@ import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
 import { readEntries } from '../activity/entries.ts';
 import type { Entry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
-import { Card } from './card.tsx';
+import { Card, ROWS_SHOWN } from './card.tsx';
+import { FirstStep } from './first-step.tsx';
 
 const EVERY_MS = 60_000;
 const AHEAD_DAYS = 30;
@@ -41,6 +42,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           )}
         </p>
       </div>
+      <FirstStep report={health.data} />
       <div class="sheets">
         <Card
           title="Waiting for you"
@@ -99,7 +101,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
 /** The absence of problems proves little until a minion has been served. */
 function describeCalm(report: HealthReport | undefined): string {
   if (report?.minions?.last_served_at) return 'Everything is working.';
-  return 'No minion has received a pillar yet. Connect a Salt master with "colonnade master create", then refresh a minion’s pillar.';
+  return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
 }
 
 async function readTurns(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
@@ -124,10 +126,12 @@ async function readPending(signal: AbortSignal): Promise<PendingAction[]> {
 
 async function readChanges(signal: AbortSignal): Promise<Entry[]> {
   const since = new Date(Date.now() - DAY_MS).toISOString();
-  const read = async (show: string) => {
-    const { items } = await readEntries({ show, since }, undefined, signal);
-    return items.filter(({ outcome }) => outcome?.result !== 'proposed');
-  };
+  // A page of the audit log can be empty if its search ran out of time among routine records.
+  const read = (show: string) =>
+    readPages(async (cursor) => {
+      const page = await readEntries({ show, since }, cursor, signal);
+      return { ...page, items: page.items.filter(({ outcome }) => outcome?.result !== 'proposed') };
+    }, ROWS_SHOWN + 1);
   if (!mayEverywhere('audit:read')) return await read('pillars');
   // Only an audit log in a JSON file can be searched.
   return await read('change').catch((thrown) =>

@@ -1,0 +1,47 @@
+import { showName } from '@colonnade/value/json';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatCount } from '../../lib/format.ts';
+
+const NAMED = 20;
+
+type Named = { master: string; minion_id: string; reason?: string };
+
+/** The rows of a generation's details that name the minions that it updated or left behind. */
+export function GenerationMinions({ id }: { id: string }) {
+  const { data, error } = useLoad((signal) => call('GET /generations/:id', { params: { id }, signal }), [id]);
+  if (data === undefined) {
+    return (
+      <div aria-busy={error === undefined}>
+        <dt>Minions</dt>
+        <dd>{error ? `Could not load them: ${error.message}.` : 'Loading…'}</dd>
+      </div>
+    );
+  }
+  return (
+    <>
+      <Minions term="Left behind" minions={data.failed} count={data.failed_count} />
+      <Minions term="Updated" minions={data.updated} count={data.updated_count} />
+    </>
+  );
+}
+
+function Minions({ term, minions, count }: { term: string; minions: readonly Named[]; count: number }) {
+  if (count === 0) return null;
+  const named = minions.slice(0, NAMED);
+  return (
+    <div>
+      <dt>{term}</dt>
+      <dd class="mono">
+        {named.map(({ master, minion_id: id, reason }) => (
+          <p key={`${master}/${id}`}>
+            <a href={linkTo(['minions', master, id])}>{showName(id)}</a> on {master}
+            {reason && `: ${reason}`}
+          </p>
+        ))}
+        {count > named.length && <p>and {formatCount(count - named.length, 'more minion')}</p>}
+      </dd>
+    </div>
+  );
+}

@@ -1,0 +1,29 @@
+import type { HealthReport } from '@colonnade/contracts';
+import { may } from '../../api/client.ts';
+import { linkTo } from '../../lib/address.ts';
+import { findPart, PARTS } from '../system/parts.ts';
+import { linkToView } from '../system/views.ts';
+
+/** Offers the first step until a Salt master is registered. */
+export function FirstStep({ report }: { report: HealthReport | undefined }) {
+  if (report === undefined || findPart(report, 'masters').state !== 'absent') return null;
+  return (
+    <div class="sheets single">
+      <section class="sheet spaced" aria-label="Get started">
+        <h2>Get started</h2>
+        <p>
+          {may('master:write')
+            ? PARTS.masters.add?.how
+            : 'Ask an admin to register a Salt master with this command.'}
+        </p>
+        <code class="command">{PARTS.masters.add?.command}</code>
+        <p>
+          Its minions appear when they first ask for their pillar. Meanwhile, you can{' '}
+          <a href={linkTo(['collections'])}>create a pillar</a>,{' '}
+          <a href={linkToView('events')}>connect one of your own services</a> or{' '}
+          <a href={linkToView('diagram')}>see what is running</a>.
+        </p>
+      </section>
+    </div>
+  );
+}

@@ -1,0 +1,70 @@
+import type { HealthReport, TlsReport } from '@colonnade/contracts';
+import { formatAgo, formatExact } from '../../lib/format.ts';
+import { Details } from '../../parts/modal.tsx';
+import { Table } from '../../parts/sheet.tsx';
+import { findPart } from './parts.ts';
+import { describeNode, describeRotation } from './rotation-state.ts';
+import { State } from './state.tsx';
+
+/** Each IngressTLS, with its Secrets and the progress of its nodes. */
+export function Certificates({ report }: { report: HealthReport }) {
+  const { rotations } = report;
+  if (rotations === undefined) return null;
+  const isDoubtful = findPart(report, 'tls-rotator').note !== undefined;
+  return (
+    <div class="sheets single">
+      {rotations.length === 0 && (
+        <p class="sheet faint">
+          {isDoubtful
+            ? 'The rotations are unknown.'
+            : 'The cluster has no IngressTLS yet. Create one for each certificate that you want copied.'}
+        </p>
+      )}
+      {rotations.map((one) => (
+        <Rotation key={one.name} rotation={one} isDoubtful={isDoubtful} />
+      ))}
+    </div>
+  );
+}
+
+function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: boolean }) {
+  const { name, source, conditions, targets, failures, nodes, drop_old_at: dropAt } = rotation;
+  const { tone, text } = describeRotation(rotation);
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  const counts = Object.entries(targets).flatMap(([state, count]) => (count > 0 ? `${count} ${state}` : []));
+  return (
+    <section class="sheet" aria-label={name}>
+      <h2>
+        {name}{' '}
+        {isDoubtful ? (
+          <State tone="unknown" text={`Last known: ${text}`} />
+        ) : (
+          <State tone={tone} text={text} />
+        )}
+      </h2>
+      <Details
+        rows={{
+          Status: ready && [ready.reason, ready.message].filter(Boolean).join(': '),
+          Source: `${source.namespace}/${source.name}`,
+          Expires: source.not_after && formatExact(source.not_after),
+          Secrets: counts.join(', ') || 'none updated yet',
+          Failures: failures.map(({ namespace, reason }) => `${namespace}: ${reason}`).join('; '),
+          'Old CAs': dropAt && `kept until at least ${formatExact(dropAt)}`,
+        }}
+      />
+      {nodes.length > 0 && (
+        <Table
+          title={`Nodes of ${name}`}
+          rows={nodes}
+          columns={{
+            Node: (one) => one.name,
+            Address: (one) => one.address,
+            Phase: (one) => <State {...describeNode(rotation, one)} />,
+            Message: (one) => one.message,
+            'Last finished': (one) => one.finished_at && formatAgo(one.finished_at),
+          }}
+        />
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,128 @@
+import type { HealthReport, Part, PartName } from '@colonnade/contracts';
+import { useMemo, useRef } from 'preact/hooks';
+import { formatAgo, formatCount, formatNumber } from '../../lib/format.ts';
+import { findPart, PARTS } from './parts.ts';
+import { listUnfinished } from './rotation-state.ts';
+import { PartState } from './state.tsx';
+import { addSample, growthOf } from './traffic.ts';
+import { linkToView } from './views.ts';
+
+/** The `grid-area` on a wide screen, where the services stand on NATS, and on a narrow one, where they hang from it. */
+type Place = readonly [wide: string, narrow: string];
+
+const PLACES: Record<PartName, Place> = {
+  masters: ['1 / 6 / span 1 / span 2', '10 / 4 / span 2'],
+  exchange: ['3 / 2 / span 1 / span 2', '3 / 4 / span 2'],
+  store: ['3 / 4 / span 1 / span 2', '5 / 4 / span 2'],
+  redis: ['3 / 6 / span 1 / span 2', '7 / 4 / span 2'],
+  'audit-log': ['3 / 8 / span 1 / span 2', '12 / 4 / span 2'],
+  'audit-webhook': ['3 / 10 / span 1 / span 2', '14 / 4 / span 2'],
+  'crypto-kms': ['5 / 1 / span 1 / span 2', '2 / 2 / span 2'],
+  'pillar-api': ['5 / 3 / span 1 / span 2', '4 / 2 / span 2'],
+  'pillar-merger': ['5 / 5 / span 1 / span 2', '6 / 2 / span 2'],
+  'hook-runner': ['5 / 7 / span 1 / span 2', '10 / 2 / span 2'],
+  'audit-sink': ['5 / 9 / span 1 / span 2', '13 / 2 / span 2'],
+  'tls-rotator': ['5 / 11 / span 1 / span 2', '15 / 2 / span 2'],
+  nats: ['7 / 1 / span 1 / span 12', '1 / 1 / span 1 / span 4'],
+};
+
+/** A wire moves while the counter of the part `by` grows. Without `by`, no counter measures it. */
+type Wire = { ends: readonly [PartName, PartName]; at: Place; by?: PartName };
+
+const WIRES: readonly Wire[] = [
+  { ends: ['masters', 'redis'], at: ['2 / 6 / span 1 / span 2', '9 / 4'], by: 'pillar-merger' },
+  { ends: ['exchange', 'pillar-api'], at: ['4 / 3', '4 / 3'] },
+  { ends: ['store', 'pillar-api'], at: ['4 / 4', '5 / 3'], by: 'store' },
+  { ends: ['store', 'pillar-merger'], at: ['4 / 5', '6 / 3'], by: 'pillar-merger' },
+  { ends: ['redis', 'pillar-merger'], at: ['4 / 6', '7 / 3'], by: 'pillar-merger' },
+  { ends: ['audit-log', 'audit-sink'], at: ['4 / 9', '13 / 3'], by: 'audit-log' },
+  { ends: ['audit-webhook', 'audit-sink'], at: ['4 / 10', '14 / 3'], by: 'audit-webhook' },
+  { ends: ['crypto-kms', 'nats'], at: ['6 / 1 / span 1 / span 2', '2 / 1 / span 2'], by: 'crypto-kms' },
+  { ends: ['pillar-api', 'nats'], at: ['6 / 3 / span 1 / span 2', '4 / 1 / span 2'], by: 'pillar-api' },
+  { ends: ['pillar-merger', 'nats'], at: ['6 / 5 / span 1 / span 2', '6 / 1 / span 2'], by: 'pillar-merger' },
+  { ends: ['hook-runner', 'nats'], at: ['6 / 7 / span 1 / span 2', '10 / 1 / span 2'], by: 'hook-runner' },
+  { ends: ['audit-sink', 'nats'], at: ['6 / 9 / span 1 / span 2', '13 / 1 / span 2'], by: 'audit-sink' },
+  { ends: ['tls-rotator', 'nats'], at: ['6 / 11 / span 1 / span 2', '15 / 1 / span 2'] },
+];
+
+const styleOf = ([wide, narrow]: Place) => ({ '--wide': wide, '--narrow': narrow });
+
+/** The six services and everything that they work with. Each box links to its view. */
+export function Diagram({ report }: { report: HealthReport }) {
+  const kept = useRef<ReturnType<typeof addSample>>([]);
+  const samples = useMemo(() => {
+    kept.current = addSample(kept.current, report);
+    return kept.current;
+  }, [report]);
+  const looksOf = ({ ends, by }: Wire) => {
+    if (ends.some((name) => ['absent', 'down'].includes(findPart(report, name).state))) return 'cut';
+    return by && growthOf(samples, by) ? 'moving' : '';
+  };
+  return (
+    <section class="diagram" aria-label="Diagram of the system">
+      <div class="boxes">
+        <i class="trunk" />
+        {WIRES.map((wire) => (
+          <i
+            key={wire.ends.join()}
+            class={`wire from-${wire.ends[0]} ${looksOf(wire)}`}
+            style={styleOf(wire.at)}
+          />
+        ))}
+        {(Object.keys(PLACES) as PartName[]).map((name) => (
+          <Box key={name} part={findPart(report, name)} report={report} growth={growthOf(samples, name)} />
+        ))}
+      </div>
+      <ul class="legend" aria-hidden="true">
+        <li>
+          <i class="wire moving" /> traffic in the last minute (+)
+        </li>
+        <li>
+          <i class="wire" /> none measured
+        </li>
+        <li>
+          <i class="wire cut" /> not connected
+        </li>
+      </ul>
+    </section>
+  );
+}
+
+function Box({ part, report, growth }: { part: Part; report: HealthReport; growth: number }) {
+  const { name, state, count } = part;
+  const { title, role, view, unit, add } = PARTS[name];
+  const processes = report.services.filter((one) => one.name === name).length;
+  const isService = WIRES.some(({ ends }) => ends[0] === name && ends[1] === 'nats');
+  return (
+    <a
+      class={`box box-${name} is-${state} ${isService ? 'service' : ''}`}
+      href={linkToView(view)}
+      style={styleOf(PLACES[name])}
+    >
+      <b>
+        {title} {processes > 1 && <small>× {processes}</small>}
+      </b>
+      <small class="role">{role}</small>
+      <PartState name={name} state={state} />
+      <small class="count">
+        {state === 'absent' && add?.hint}
+        {state !== 'absent' &&
+          (unit && count !== undefined ? formatCount(count, unit) : describeWork(part, report))}
+        {growth > 0 && <em> +{formatNumber(growth)}</em>}
+      </small>
+    </a>
+  );
+}
+
+/** Says what a part without a counter has done. */
+function describeWork({ name }: Part, { minions, rotations }: HealthReport): string | undefined {
+  if (name === 'masters' && minions)
+    return minions.last_served_at
+      ? `Last pillar ${formatAgo(minions.last_served_at)}`
+      : 'No pillar served yet';
+  if (name !== 'tls-rotator' || rotations === undefined) return undefined;
+  const unfinished = listUnfinished(rotations).length;
+  return unfinished > 0
+    ? `${formatCount(unfinished, 'rotation')} in progress`
+    : formatCount(rotations.length, 'certificate');
+}

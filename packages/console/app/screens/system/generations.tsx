@@ -1,0 +1,116 @@
+import { showName } from '@colonnade/value/json';
+import { type Answer, call } from '../../api/client.ts';
+import { refresh, useAction, useLoad } from '../../api/load.ts';
+import { mayEverywhere } from '../../api/rights.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Sheet } from '../../parts/sheet.tsx';
+import { ActionError, Await } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { readEntries } from '../activity/entries.ts';
+import { EntryLine } from '../activity/entry-line.tsx';
+import { Card } from '../overview/card.tsx';
+
+const EVERY_MS = 3000;
+
+/** @param all also rewrites the policies that have not changed */
+export async function startGeneration(all: boolean): Promise<void> {
+  await call('POST /generations', { body: { all } });
+  announce('A new generation will start shortly.');
+  refresh();
+}
+
+/** The running generation, the buttons that start one, the latest ones, and the installed hooks. */
+export function Generations() {
+  const progress = useLoad((signal) => call('GET /generations/current', { signal }), [], EVERY_MS);
+  return (
+    <Await loaded={progress} what="the generations">
+      {(current) => (
+        <>
+          <div class="sheets">
+            <Controls {...current} />
+            <Hooks />
+          </div>
+          <Latest last={current.last} />
+        </>
+      )}
+    </Await>
+  );
+}
+
+function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
+  const action = useAction();
+  const done = running?.minions
+    ? `, ${formatNumber(running.done)} of ${formatCount(running.minions, 'minion')}`
+    : '';
+  return (
+    <section class="sheet spaced">
+      <h2>Policies</h2>
+      <p role="status">
+        {running
+          ? `A generation is running: ${running.step}${done}.`
+          : is_due
+            ? 'A generation is about to start.'
+            : 'No generation is running.'}
+      </p>
+      {mayEverywhere('pillar:write') ? (
+        <>
+          <p class="faint">
+            An update compiles every minion’s policies, and writes those that have changed. Regenerating
+            writes all of them.
+          </p>
+          <div class="row">
+            <Button onClick={() => action.run(() => startGeneration(false))}>Update policies</Button>
+            <Button onClick={() => action.run(() => startGeneration(true))}>Regenerate all policies</Button>
+          </div>
+          <ActionError error={action.error} />
+        </>
+      ) : (
+        <p class="faint">Your role does not cover starting a generation.</p>
+      )}
+    </section>
+  );
+}
+
+function Hooks() {
+  const folders = useLoad((signal) => call('GET /hooks', { signal }), []);
+  return (
+    <Await loaded={folders} what="the hooks">
+      {({ items }) => (
+        <Sheet
+          title="Hooks"
+          rows={items.filter(({ hooks }) => hooks.length > 0)}
+          columns={{
+            Event: (one) => one.event,
+            Hooks: (one) => one.hooks.map(({ name }) => showName(name)).join(', '),
+          }}
+        />
+      )}
+    </Await>
+  );
+}
+
+function Latest({ last }: { last: string | null }) {
+  const read = (show: string) => async (signal: AbortSignal) =>
+    (await readEntries({ show }, undefined, signal)).items;
+  const lists = [
+    { title: 'Latest generations', show: 'generations', loaded: useLoad(read('generations'), [last]) },
+    { title: 'Latest hook runs', show: 'hooks', loaded: useLoad(read('hooks'), [last]) },
+  ];
+  return (
+    <div class="sheets single">
+      {lists.map(({ title, show, loaded }) => (
+        <Card
+          key={show}
+          title={title}
+          link={linkTo(['activity'], { show })}
+          loaded={loaded}
+          empty="None yet."
+        >
+          {(entry) => <EntryLine key={entry.id} entry={entry} hasValues={false} />}
+        </Card>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,49 @@
+import type { TlsReport } from '@colonnade/contracts';
+import type { Status } from './tone.ts';
+
+const PHASES: Record<string, Status> = {
+  Pending: { tone: 'idle', text: 'Pending' },
+  Waiting: { tone: 'idle', text: 'Waiting' },
+  Writing: { tone: 'busy', text: 'Writing the CA' },
+  Stopping: { tone: 'busy', text: 'Stopping' },
+  Starting: { tone: 'busy', text: 'Starting' },
+  Reloading: { tone: 'busy', text: 'Reloading' },
+  Done: { tone: 'working', text: 'Done' },
+  RollingBack: { tone: 'warning', text: 'Rolling back' },
+  RolledBack: { tone: 'warning', text: 'Rolled back' },
+  Failed: { tone: 'failing', text: 'Failed' },
+  Unreachable: { tone: 'down', text: 'Unreachable' },
+};
+
+/** Sums up an IngressTLS. A status that describes an earlier spec proves nothing about the current one. */
+export function describeRotation(rotation: TlsReport): Status {
+  const find = (wanted: string) => rotation.conditions.find(({ type }) => type === wanted);
+  const [ready, degraded] = [find('Ready'), find('Degraded')];
+  if (degraded?.status === 'True') return { tone: 'warning', text: `Needs attention: ${degraded.reason}` };
+  if (rotation.paused) return { tone: 'idle', text: 'Paused' };
+  if (
+    ready === undefined ||
+    ready.status === 'Unknown' ||
+    rotation.observed_generation !== rotation.generation
+  )
+    return { tone: 'unknown', text: 'Not checked yet' };
+  if (ready.status === 'True') return { tone: 'working', text: 'Up to date' };
+  if (ready.reason === 'SourceNotYetValid')
+    return { tone: 'idle', text: 'Waiting for the certificate to become valid' };
+  return { tone: 'busy', text: 'In progress' };
+}
+
+/** A node keeps the phase `Done` from its previous rollout until its turn comes in the current one. */
+export function describeNode(
+  { conditions }: TlsReport,
+  { phase, finished_at }: Pick<TlsReport['nodes'][number], 'phase' | 'finished_at'>,
+): Status {
+  const rollout = conditions.find(({ type, status }) => type === 'APIServersRotated' && status === 'False');
+  if (phase === 'Done' && rollout && !(Date.parse(finished_at) > Date.parse(rollout.since)))
+    return { tone: 'idle', text: 'Unchanged so far' };
+  return PHASES[phase] ?? { tone: 'unknown', text: phase };
+}
+
+export function listUnfinished(rotations: readonly TlsReport[] = []): TlsReport[] {
+  return rotations.filter((one) => describeRotation(one).tone === 'busy');
+}

@@ -1,0 +1,124 @@
+// The views that consist of a few plain tables.
+import type { HealthReport } from '@colonnade/contracts';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatNumber } from '../../lib/format.ts';
+import { Sheet } from '../../parts/sheet.tsx';
+import { Await } from '../../parts/states.tsx';
+import { State } from './state.tsx';
+
+type Props = { report: HealthReport };
+
+export function Masters({ report }: Props) {
+  const counts = useLoad((signal) => call('GET /counts', { signal }), []);
+  const { last_served_at: _, ...states } = report.minions ?? {};
+  return (
+    <Await loaded={counts} what="the masters">
+      {({ masters }) => (
+        <div class="sheets">
+          <Sheet
+            title="Masters"
+            rows={masters}
+            columns={{ Master: (one) => one.id, Minions: (one) => formatNumber(one.minions) }}
+          />
+          <Sheet
+            title="Minions"
+            rows={Object.entries<number>(states)}
+            empty="Their states are unknown."
+            columns={{
+              State: ([state]) => <a href={linkTo(['minions'], { state })}>{state}</a>,
+              Minions: ([, count]) => formatNumber(count),
+            }}
+          />
+          <Members report={report} kinds={['Redis', 'Sentinel']} />
+        </div>
+      )}
+    </Await>
+  );
+}
+
+export function Keys() {
+  const keys = useLoad((signal) => call('GET /keys', { signal }), []);
+  return (
+    <Await loaded={keys} what="the keys">
+      {({ items }) => (
+        <div class="sheets">
+          <Sheet
+            title="Encryption and signing keys"
+            rows={items}
+            columns={{
+              Key: (one) => one.name,
+              Version: (one) => one.version,
+              State: (one) => one.state,
+              Values: (one) => formatNumber(one.values),
+            }}
+          />
+        </div>
+      )}
+    </Await>
+  );
+}
+
+export function Streams({ report: { streams, readers } }: Props) {
+  return (
+    <div class="sheets">
+      <Sheet
+        title="Streams"
+        rows={streams}
+        empty="Unknown."
+        columns={{
+          Stream: (one) => one.name,
+          Messages: (one) => formatNumber(one.messages),
+          Used: ({ bytes, max_bytes: most }) =>
+            most > 0 ? `${Math.round((100 * bytes) / most)} %` : 'no limit',
+        }}
+      />
+      <Sheet
+        title="Readers"
+        rows={readers}
+        empty="Unknown."
+        columns={{
+          Stream: (one) => one.stream,
+          Reader: (one) => one.name,
+          Waiting: (one) => formatNumber(one.waiting),
+        }}
+      />
+    </div>
+  );
+}
+
+export function Store({ report }: Props) {
+  return (
+    <div class="sheets">
+      <Members report={report} kinds={['MongoDB']} />
+      <section class="sheet">
+        <h2>Go to</h2>
+        <p>
+          <a href={linkTo(['activity'], { show: 'pillars' })}>The pillars that changed in the last day</a>
+        </p>
+        <p>
+          <a href="../docs" target="_blank" rel="noopener">
+            The HTTP API’s reference
+          </a>
+        </p>
+      </section>
+    </div>
+  );
+}
+
+function Members({ report, kinds }: Props & { kinds: readonly string[] }) {
+  const members = report.members?.filter(({ kind }) => kinds.includes(kind)) ?? [];
+  if (members.length === 0) return null;
+  return (
+    <Sheet
+      title="Servers"
+      rows={members}
+      columns={{
+        Server: (one) => `${one.kind} ${one.address}`,
+        State: ({ fault }) =>
+          fault === null ? <State tone="working" /> : <State tone="failing" text={`It ${fault}`} />,
+      }}
+    />
+  );
+}

@@ -1,0 +1,66 @@
+import type { HealthReport, Part, PartName } from '@colonnade/contracts';
+import { formatAgo, formatCount } from '../../lib/format.ts';
+import { Icon } from '../../parts/icon.tsx';
+import { Problems } from '../health/problems.tsx';
+import { findPart, PARTS } from './parts.ts';
+import { PartState } from './state.tsx';
+import type { ViewId } from './views.ts';
+
+/** The states and problems of the parts whose boxes lead to this view. */
+export function Summary({ report, view }: { report: HealthReport; view: ViewId }) {
+  const names = (Object.keys(PARTS) as PartName[]).filter((name) => PARTS[name].view === view);
+  const parts = names.map((name) => findPart(report, name));
+  const titles = parts.flatMap(({ problems }) => problems);
+  return (
+    <>
+      <div class="sheets">
+        {parts.map((part) => (
+          <PartCard key={part.name} part={part} report={report} />
+        ))}
+      </div>
+      <Problems problems={report.problems.filter(({ title }) => titles.includes(title))} />
+    </>
+  );
+}
+
+/** Explains the parts that need attention although their trouble is too recent to count as a problem. */
+export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport }) {
+  return parts
+    .filter(({ state, problems }) => state === 'warning' && problems.length === 0)
+    .map(({ name, note }) => (
+      <li key={name} class="soon">
+        <Icon name="soon" />
+        <div>
+          <h2>{PARTS[name].title} needs attention</h2>
+          <p>{note}</p>
+        </div>
+      </li>
+    ));
+}
+
+function PartCard({ part: { name, state, note, count }, report }: { part: Part; report: HealthReport }) {
+  const { title, role, unit, add } = PARTS[name];
+  const processes = report.services.filter((one) => one.name === name);
+  return (
+    <section class="sheet spaced" aria-label={title}>
+      <h2>
+        {title} <PartState name={name} state={state} />
+      </h2>
+      <p class="faint">
+        {role}. {unit && count !== undefined && `${formatCount(count, unit)} so far.`}
+      </p>
+      {note && <p>{note}</p>}
+      {state === 'absent' && add && (
+        <>
+          <p>{add.how}</p>
+          <code class="command">{add.command}</code>
+        </>
+      )}
+      {processes.map(({ version, started_at }) => (
+        <p class="faint">
+          Version {version}, started {formatAgo(started_at)}.
+        </p>
+      ))}
+    </section>
+  );
+}

@@ -1,0 +1,82 @@
+import type { HealthReport } from '@colonnade/contracts';
+import type { ComponentChildren } from 'preact';
+import type { Loaded } from '../../api/load.ts';
+import { Await } from '../../parts/states.tsx';
+import { describeHealth, Health } from '../health/health.tsx';
+import { Problems } from '../health/problems.tsx';
+import { AuditBackends } from './audit.tsx';
+import { Certificates } from './certificates.tsx';
+import { Diagram } from './diagram.tsx';
+import { SystemFrame } from './frame.tsx';
+import { Generations } from './generations.tsx';
+import { ServiceDetail, Services } from './services.tsx';
+import { Keys, Masters, Store, Streams } from './sheets.tsx';
+import { EarlyWarnings, Summary } from './summary.tsx';
+import { TaskDetail, Tasks } from './tasks.tsx';
+import type { ViewId } from './views.ts';
+
+type SystemProps = { view: ViewId; item: string | undefined; health: Loaded<HealthReport> };
+
+/** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
+export function System({ view, item, health }: SystemProps) {
+  if (view === 'health') {
+    return (
+      <SystemFrame view={view} title={describeHealth(health.data)} checkedAt={health.data?.at}>
+        <Health report={health} />
+      </SystemFrame>
+    );
+  }
+  if (view === 'tasks') {
+    return (
+      <SystemFrame view={view} checkedAt={undefined}>
+        {item ? <TaskDetail key={item} id={item} /> : <Tasks />}
+      </SystemFrame>
+    );
+  }
+  return (
+    <SystemFrame view={view} checkedAt={health.data?.at}>
+      <Await loaded={health} what="the state of the system">
+        {(report) => (
+          <>
+            {view !== 'diagram' && item === undefined && <Summary report={report} view={view} />}
+            {contentOf(view, report, item)}
+          </>
+        )}
+      </Await>
+    </SystemFrame>
+  );
+}
+
+function contentOf(
+  view: Exclude<ViewId, 'health' | 'tasks'>,
+  report: HealthReport,
+  item?: string,
+): ComponentChildren {
+  switch (view) {
+    case 'diagram':
+      return (
+        <>
+          <Diagram report={report} />
+          <Problems problems={report.problems} linksBy={report.parts}>
+            <EarlyWarnings report={report} />
+          </Problems>
+        </>
+      );
+    case 'events':
+      return item ? <ServiceDetail key={item} id={item} /> : <Services />;
+    case 'generations':
+      return <Generations />;
+    case 'audit':
+      return <AuditBackends report={report} />;
+    case 'certificates':
+      return <Certificates report={report} />;
+    case 'masters':
+      return <Masters report={report} />;
+    case 'keys':
+      return <Keys />;
+    case 'api':
+      return <Store report={report} />;
+    case 'nats':
+      return <Streams report={report} />;
+  }
+}

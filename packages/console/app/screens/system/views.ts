@@ -1,0 +1,28 @@
+import { linkTo } from '../../lib/address.ts';
+
+/** The views of the System screen. Those without a `tab` are reached from the diagram. */
+export const VIEWS = {
+  diagram: { title: 'System', tab: 'Diagram' },
+  health: { title: 'Health', tab: 'Health' },
+  tasks: { title: 'Tasks', tab: 'Tasks' },
+  events: { title: 'Services and their events', tab: 'Events' },
+  generations: { title: 'Generations and hooks', tab: 'Generations' },
+  audit: { title: 'Audit backends', tab: 'Audit' },
+  certificates: { title: 'Certificate rotations', tab: 'TLS' },
+  masters: { title: 'Salt masters' },
+  keys: { title: 'Keys' },
+  api: { title: 'The API and the store' },
+  nats: { title: 'NATS' },
+} as const;
+export type ViewId = keyof typeof VIEWS;
+
+export function isView(id: string): id is ViewId {
+  return Object.hasOwn(VIEWS, id);
+}
+
+/** @param item a task or a service */
+export function linkToView(view: ViewId, item?: string): string {
+  if (view === 'health') return linkTo(['health']);
+  if (view === 'diagram') return linkTo(['system']);
+  return linkTo(['system', view, ...(item === undefined ? [] : [item])]);
+}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { TlsReport } from '@colonnade/contracts';
+import { describeNode, describeRotation } from '../../packages/console/app/screens/system/rotation-state.ts';
+import { addSample, growthOf } from '../../packages/console/app/screens/system/traffic.ts';
+
+test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
+  let samples: ReturnType<typeof addSample> = [];
+  const count = (second: number, total: number | undefined, started = 'early') => {
+    samples = addSample(samples, {
+      at: new Date(1000 * second).toISOString(),
+      parts: [{ name: 'pillar-merger', state: 'working', problems: [], count: total }],
+      services: [{ name: 'pillar-merger', version: '1', started_at: started }],
+    });
+    return growthOf(samples, 'pillar-merger');
+  };
+  assert.deepEqual(
+    [count(0, 100), count(5, 120), count(10, undefined), count(64, 121), count(70, 900, 'late')],
+    [0, 20, 0, 1, 0],
+  );
+});
+
+const SINCE = '2026-03-01T10:00:00Z';
+const rotation = (
+  conditions: Record<string, 'True' | 'False'>,
+  more: Partial<TlsReport> = {},
+): TlsReport => ({
+  name: 'common',
+  paused: false,
+  generation: 2,
+  observed_generation: 2,
+  source: { namespace: 'ingress', name: 'tls' },
+  conditions: Object.entries(conditions).map(([type, status]) => ({
+    type,
+    status,
+    reason: 'Why',
+    message: '',
+    since: SINCE,
+  })),
+  targets: {},
+  failures: [],
+  nodes: [],
+  ...more,
+});
+
+test('a rotation is up to date only if it is ready under its current spec', () => {
+  const told = [
+    rotation({ Ready: 'True' }),
+    rotation({ Ready: 'True' }, { observed_generation: 1 }),
+    rotation({}),
+    rotation({ Ready: 'False' }),
+    rotation({ Ready: 'False' }, { paused: true }),
+    rotation({ Ready: 'True', Degraded: 'True' }),
+  ].map((one) => describeRotation(one).text);
+  assert.deepEqual(told, [
+    'Up to date',
+    'Not checked yet',
+    'Not checked yet',
+    'In progress',
+    'Paused',
+    'Needs attention: Why',
+  ]);
+});
+
+test('a node that finished an earlier rollout is not done with the current one', () => {
+  const told = (rotated: 'True' | 'False', finished_at: string) =>
+    describeNode(rotation({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
+  assert.equal(told('False', '2026-01-01T10:00:00Z'), 'Unchanged so far');
+  assert.equal(told('False', '2026-03-01T10:01:00Z'), 'Done');
+  assert.equal(told('True', '2026-01-01T10:00:00Z'), 'Done');
+});

@@ -1,0 +1,210 @@
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { eventually } from '../events/patience.ts';
+import { skipWithoutKube } from '../support/find-kube.ts';
+import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
+import { writeEstate } from '../support/stack.ts';
+import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import { addUser, GATE, MASTER, writeHook } from './estate.ts';
+import { keyboardOf } from './keyboard.ts';
+import { type System, startSystem } from './system-estate.ts';
+
+const withoutNodes = (await skipWithoutKube()) || skipWithoutNodes();
+
+describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  let system: System;
+  let tab: Tab;
+  const { tabTo, press, activate } = keyboardOf(() => tab);
+  const box = (name: string) => tab.page.locator(`.box-${name}`);
+  const boxSays = (name: string, text: string | RegExp) => box(name).filter({ hasText: text }).waitFor();
+  const follow = async (name: string | RegExp) => {
+    await tabTo(tab.page.locator('main').getByRole('link', { name }).first());
+    await press('Enter');
+  };
+  const signInAsAdmin = (screen: string) => tab.signIn(system.world.stack.secrets.adminToken, screen);
+
+  before(async () => {
+    system = owned.use(await startSystem());
+    tab = await openTab(owned.use(await launchBrowser()), system.world.stack.api.url);
+    tab.page.setDefaultTimeout(90_000);
+    await signInAsAdmin('');
+  });
+  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  after(() => owned.disposeAsync());
+
+  test('an empty installation offers the first step, and says how to add what is missing', async () => {
+    await tab.sees('colonnade master create NAME');
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await follow('see what is running');
+    for (const name of [
+      'pillar-api',
+      'pillar-merger',
+      'crypto-kms',
+      'hook-runner',
+      'audit-sink',
+      'nats',
+      'redis',
+    ])
+      await boxSays(name, 'Working');
+    await boxSays('masters', 'Not set up');
+    await boxSays('tls-rotator', 'Not running');
+    await follow(/^tls-rotator/u);
+    await tab.sees('colonnade start --kubeconfig FILE');
+    await tab.go('activity?show=deleted');
+    await tab.sees('Nothing has happened here yet');
+  });
+
+  test('a master is unknown until it gets a pillar, and its requests are counted', async () => {
+    const bridge = system.world.bridge(await system.world.addMaster(MASTER));
+    await tab.go('system');
+    await boxSays('masters', 'Unknown');
+    await boxSays('pillar-merger', /Working0 requests$/u);
+    for (const minionId of ['shop-1.example', 'db-1.example'])
+      await bridge.ask({ minionId, pillarenv: 'auto' });
+    await boxSays('pillar-merger', '2 requests +2');
+    await boxSays('masters', 'Working');
+    await tab.page.locator('.from-masters.moving').waitFor();
+    assert.equal(await tab.page.evaluate('document.getAnimations().length'), 0, 'motion is reduced');
+    assert.deepEqual(await findFlaws(tab.page), []);
+  });
+
+  test('the keyboard reaches every box, and each leads to a view that describes it', async () => {
+    const titles = await tab.page.locator('.box b').allInnerTexts();
+    assert.equal(titles.length, 13);
+    await tabTo(box('masters'));
+    const links: string[] = [];
+    for (const title of titles) {
+      const focused = tab.page.locator('.box:focus', { hasText: title });
+      links.push(String(await focused.getAttribute('href')).slice(2));
+      await press('Tab');
+    }
+    for (const [index, link] of links.entries()) {
+      await tab.go(link);
+      await tab.page.getByRole('region', { name: titles[index]?.trim(), exact: true }).waitFor();
+    }
+  });
+
+  test('a task shows its state, its minions and its pillars', async () => {
+    await system.addTasks();
+    await tab.go('system/tasks?show=running');
+    await tab.sees(/^1 task$/u);
+    await follow('deploy');
+    await tab.sees(/^auto,task:/u);
+    await tab.sees(`minion on ${MASTER}`);
+    await follow('version');
+    await tab.sees('2026.11.3');
+  });
+
+  test('a dead letter is redelivered by itself, and its ID stays text', async () => {
+    await system.addDeadLetters(['<b>first</b>', 'second']);
+    await tab.go('system');
+    await boxSays('exchange', 'Needs attention');
+    await follow(/^Exchange/u);
+    await follow('billing');
+    await tab.sees('<b>first</b>');
+    assert.deepEqual(await findFlaws(tab.page), []);
+    system.receiver.events = 204;
+    await activate('Redeliver second');
+    await eventually('the delivery', () => system.receiver.accepted.length > 0);
+    await tab.sees(/^1 dead letter$/u);
+    assert.deepEqual(
+      system.receiver.accepted.map((body) => JSON.parse(body).id),
+      ['second'],
+    );
+  });
+
+  test("both buttons start a generation, which names its minions and marks a hook's warning", async () => {
+    await writeHook(system.world, 'echo "slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
+    await writeHook(system.world, 'test "$RUDDER_NODE_ID" != db-1.example', GATE);
+    await tab.go('system/generations');
+    const last = async () => (await system.admin('GET /generations/current')).last;
+    for (const [name, all] of [
+      ['Update policies', false],
+      ['Regenerate all policies', true],
+    ] as const) {
+      const before = await last();
+      const sent = tab.page.waitForRequest((one) => one.method() === 'POST');
+      await activate(name);
+      assert.deepEqual((await sent).postDataJSON(), { all });
+      await eventually('the generation', async () => (await last()) !== before);
+    }
+    await tab.page.locator('.event.soon', { hasText: 'got a warning from' }).first().waitFor();
+    await tab.page.locator('.event.failed', { hasText: 'generate' }).first().getByRole('button').click();
+    await tab.page
+      .locator('dl div', { hasText: 'Left behind' })
+      .getByRole('link', { name: 'db-1.example' })
+      .waitFor();
+  });
+
+  test("routine records stay out of Overview and Notable, and a cluster's are labeled", async () => {
+    const inventory = { master: MASTER, minion_id: 'shop-1.example', hostname: 'shop-1' };
+    for (let sent = 0; sent < 10; sent++) await system.admin('POST /inventories', inventory);
+    await system.sendFromCluster([
+      ['system:kube-scheduler', 'update', 'leases', 'kube-scheduler'],
+      ['admin', 'update', 'ingresstlses', 'common-tls'],
+    ]);
+    await writeEstate(system.world.api).pillar({ tgt_type: 'root' }, 'latest', 'yes');
+    await eventually(
+      'the records',
+      async () => (await system.admin('GET /audit?name=latest&kind=change')).items.length > 0,
+    );
+    const lines = (hasText: string) => tab.page.locator('.event', { hasText });
+    for (const screen of ['overview', 'activity']) {
+      await tab.go(screen);
+      await lines('cluster prod admin changed IngressTLS common-tls').waitFor();
+      assert.equal(await lines('sent an inventory').count(), 1, screen);
+      assert.equal(await lines('lease').count(), 0, screen);
+    }
+    await lines('A host enrolled').first().waitFor();
+    await follow('cluster prod');
+    await lines('latest').waitFor({ state: 'detached' });
+    await tab.button('Every request').click();
+    await lines('changed lease kube-scheduler').waitFor();
+  });
+
+  test('a failing audit webhook shows its last error, while the log keeps working', async () => {
+    await tab.go('system');
+    await boxSays('audit-webhook', 'Working');
+    system.receiver.audit = 503;
+    await boxSays('audit-webhook', /Needs attention|Urgent problem/u);
+    await boxSays('audit-log', 'Working');
+    await follow(/^Audit webhook/u);
+    await tab.sees(/Last error: .*503/u);
+    system.receiver.audit = 200;
+  });
+
+  test('a viewer gets no buttons, and a narrow role gets a message', async () => {
+    await tab.signIn(
+      (await addUser(system.world, { sub: 'viewer', roles: ['viewer'] })).token,
+      'system/events/billing',
+    );
+    await tab.sees('Your role does not cover dead letters');
+    await tab.go('system/generations');
+    await tab.sees('Your role does not cover starting a generation');
+    const narrow = { sub: 'narrow', scoped_roles: [{ role: 'viewer', tgt_types: ['root'] }] };
+    await tab.signIn((await addUser(system.world, narrow)).token, 'system');
+    await tab.sees('Your role does not cover the state of the installation');
+  });
+
+  test('a rotation is shown node by node, until tls-rotator dies', { skip: withoutNodes }, async () => {
+    const rotator = await system.beginRotation();
+    await signInAsAdmin('health');
+    await follow('The rotation of common-tls is in progress');
+    const nodes = tab.page.getByRole('table', { name: 'Nodes of common-tls' }).locator('tbody tr');
+    await nodes.filter({ hasText: /Stopping|Starting/u }).waitFor();
+    assert.equal(await nodes.filter({ hasText: 'Unchanged so far' }).count(), 1);
+    await settle(tab.page);
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await rotator.kill();
+    await tab.go('system');
+    await boxSays('tls-rotator', 'Not responding');
+  });
+
+  test('without pillar-merger, Redis and the masters are unknown', async () => {
+    await signInAsAdmin('system');
+    await system.world.stack.mergers[0]?.kill('SIGKILL');
+    await boxSays('pillar-merger', 'Not responding');
+    for (const name of ['redis', 'masters']) await boxSays(name, 'Unknown');
+  });
+});
