@@ -1,5 +1,5 @@
 // `node test/console/pictures.ts DIR [SCENE…]` takes screenshots of the console on a laptop and on a phone, in
-// light and dark mode. The manual shows minion-dark.png and diagram.png. The rotation needs root.
+// light and dark mode. The manual shows minion-dark.png, and diagram.png as system.png. The rotation needs root.
 import path from 'node:path';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
