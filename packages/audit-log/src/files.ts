@@ -108,28 +108,17 @@ const LINE_END = 0x0a;
 export type RawLine = { bytes: Buffer; ended: boolean };
 
 /**
- * Yields the lines of a plain or compressed file as bytes.
+ * Yields the contents of a plain or compressed file.
  * @param from the byte offset to start at; must be 0 for a compressed file
  * @throws ColonnadeError `not_found`, naming the file, if it is missing or is a truncated or damaged .gz
  */
-export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawLine> {
+export async function* readChunks(file: string, from = 0): AsyncGenerator<Buffer> {
   const raw = createReadStream(file, { start: from });
   const gunzip = file.endsWith('.gz') ? raw.pipe(createGunzip()) : undefined;
   // pipe() does not forward errors.
   raw.on('error', (error) => gunzip?.destroy(error));
-  // The chunks of the current, incomplete line.
-  let open: Buffer[] = [];
   try {
-    for await (const part of (gunzip ?? raw) as AsyncIterable<Buffer>) {
-      let start = 0;
-      for (let end = part.indexOf(LINE_END); end >= 0; end = part.indexOf(LINE_END, start)) {
-        const last = part.subarray(start, end);
-        yield { bytes: open.length === 0 ? last : Buffer.concat([...open, last]), ended: true };
-        open = [];
-        start = end + 1;
-      }
-      if (start < part.length) open.push(part.subarray(start));
-    }
+    yield* (gunzip ?? raw) as AsyncIterable<Buffer>;
   } catch (thrown) {
     if (!isUnreadable(thrown)) throw thrown;
     const why = thrown instanceof Error ? thrown.message : String(thrown);
@@ -138,23 +127,42 @@ export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawL
     // If the caller stops early, only the last stream of the pipe is destroyed automatically.
     raw.destroy();
   }
+}
+
+/** Like readChunks, but yields lines. */
+export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawLine> {
+  // The chunks of the current, incomplete line.
+  let open: Buffer[] = [];
+  for await (const part of readChunks(file, from)) {
+    let start = 0;
+    for (let end = part.indexOf(LINE_END); end >= 0; end = part.indexOf(LINE_END, start)) {
+      const last = part.subarray(start, end);
+      yield { bytes: open.length === 0 ? last : Buffer.concat([...open, last]), ended: true };
+      open = [];
+      start = end + 1;
+    }
+    if (start < part.length) open.push(part.subarray(start));
+  }
   if (open.length > 0) yield { bytes: Buffer.concat(open), ended: false };
 }
 
 /**
  * Opens a journal and returns its header and its records, in order. The header is undefined if the file is not a
  * journal. A complete line that is not a record yields undefined, and a partly written line is ignored.
+ * @param from the offset of the first record to return, if not all are wanted
  * @throws the same errors as readRawLines
  */
 export async function openJournal(
   journal: string,
+  from?: number,
 ): Promise<{ header: JournalHeader | undefined; records: AsyncGenerator<JournalRecord | undefined> }> {
   const lines = readRawLines(journal);
   const { value: first } = await lines.next();
   const header = tryHeader(first);
-  if (header === undefined) await lines.return(undefined);
+  if (header === undefined || from !== undefined) await lines.return(undefined);
   const records = async function* () {
-    for await (const { bytes, ended } of lines) if (ended) yield parseRecord(bytes.toString('latin1'));
+    const rest = from === undefined ? lines : readRawLines(journal, from);
+    for await (const { bytes, ended } of rest) if (ended) yield parseRecord(bytes.toString('latin1'));
   };
   return { header, records: records() };
 }

@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
 import { listReadable } from './files.ts';
 import type { JournalRecord } from './journal.ts';
+import { findOldLines } from './old-lines.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import { readVouched, type SequenceRange, type Skipped } from './vouched.ts';
 
@@ -32,7 +33,7 @@ export type FindOptions = {
 
 /**
  * Yields the matching events of a JSON log, oldest first, including those in rotated and compressed files. Skips lines
- * that are not events or do not match the journal.
+ * that are not events or do not match the journal. With `since`, older lines may not be verified.
  * @throws ColonnadeError `not_found` if there is no log, or one of its files is damaged
  */
 export async function* findEvents(
@@ -41,9 +42,12 @@ export async function* findEvents(
   { range, writtenSinceMs, onSkipped = () => {} }: FindOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createMatcher(query);
+  const sinceMs = timeOf(query.since);
   for (const part of await listReadable(logPath)) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    for await (const { record, bytes } of readVouched(part, onSkipped)) {
+    const old = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
+    if (old === 'all') continue;
+    for await (const { record, bytes } of readVouched(part, onSkipped, old)) {
       if (range !== undefined && !isWithin(record, range)) continue;
       const read = readEvent(bytes);
       if (read.ok && matches(read.event)) yield { file: part.name, line: read.text, event: read.event };

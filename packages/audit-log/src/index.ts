@@ -25,6 +25,7 @@ export {
   removalUri,
 } from './journal.ts';
 export { findNewest } from './newest-first.ts';
+export { lastStoredMs } from './position.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
 export { isRecurring } from './recurring.ts';
 export { appendStretch, type KnownStretches, noteStretches, type Stretch, statedTime } from './stretches.ts';

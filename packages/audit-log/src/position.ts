@@ -1,13 +1,13 @@
 // Two logs of one stream hold the same records in different files. A position identifies a record in either log.
 import { stat } from 'node:fs/promises';
 import type { StreamPosition as Position } from '@colonnade/contracts';
-import { readRawLines, tryHeader } from './files.ts';
+import { listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
 /** A byte offset in a journal. */
 export type Place = { journal: string; offset: number };
 
-type Placed = JournalRecord & { offset: number };
+export type PlacedRecord = JournalRecord & { offset: number };
 
 /**
  * Returns the position of the first record at or after a place, or undefined if there is none yet.
@@ -73,7 +73,7 @@ async function findLine(journal: string, { seq, storedAtNs, index }: Position): 
 }
 
 /** Returns the offset of the first record for which `isBefore` is false, or else the size of the journal. */
-async function bisect(journal: string, isBefore: (record: JournalRecord) => boolean): Promise<number> {
+async function bisect(journal: string, isBefore: (record: PlacedRecord) => boolean): Promise<number> {
   let low = 0;
   let high = (await stat(journal)).size;
   let found = high;
@@ -86,13 +86,38 @@ async function bisect(journal: string, isBefore: (record: JournalRecord) => bool
   return found;
 }
 
-async function firstFrom(journal: string, from: number): Promise<Placed | undefined> {
+/** Returns the last record for which `isBefore` is true. If the records are not in order, it may return an earlier one. */
+export async function lastBefore(
+  journal: string,
+  isBefore: (record: JournalRecord) => boolean,
+): Promise<PlacedRecord | undefined> {
+  let last: PlacedRecord | undefined;
+  await bisect(journal, (record) => {
+    if (isBefore(record)) last = record;
+    return last === record;
+  });
+  return last;
+}
+
+/**
+ * Returns when the stream stored the log's last record, in epoch milliseconds, or 0 if the log is empty.
+ * @throws ColonnadeError `not_found` if there is no log
+ */
+export async function lastStoredMs(logPath: string): Promise<number> {
+  for (const { journal } of (await listReadable(logPath)).toReversed()) {
+    const last = journal && (await lastBefore(journal, () => true));
+    if (last) return Number(last.storedAtNs / 1_000_000n);
+  }
+  return 0;
+}
+
+export async function firstFrom(journal: string, from: number): Promise<PlacedRecord | undefined> {
   for await (const record of readFrom(journal, from)) return record;
   return undefined;
 }
 
 /** Yields the records that begin at or after a byte offset. Gap records are left out, because each log has its own. */
-async function* readFrom(journal: string, from: number): AsyncGenerator<Placed> {
+async function* readFrom(journal: string, from: number): AsyncGenerator<PlacedRecord> {
   const start = Math.max(0, from - 1);
   let offset = start;
   for await (const { bytes, ended } of readRawLines(journal, start)) {

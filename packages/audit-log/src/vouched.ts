@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { type LogPart, listReadable, openJournal, type RawLine, readRawLines } from './files.ts';
-import { type JournalRecord, nextHead } from './journal.ts';
+import { formatRecord, type JournalRecord, nextHead } from './journal.ts';
+import type { PlacedRecord } from './position.ts';
 import { compareLine } from './verify-part.ts';
 
 /** An inclusive range of stream sequence numbers, like the one in a gap record. */
@@ -19,24 +20,26 @@ type ReadablePart = LogPart & { log: string };
  * reading resumes at the next intact line.
  * @param onSkipped called at the end if lines were skipped. Lines past the last record don't count, because a write may
  * be in progress
+ * @param after the record after which to begin, in a file that is not compressed
  */
 export async function* readVouched(
   part: ReadablePart,
   onSkipped: (skipped: Skipped) => void,
+  after?: PlacedRecord,
 ): AsyncGenerator<{ record: JournalRecord; bytes: Buffer }> {
   const { name, journal } = part;
   if (journal === undefined) {
     if ((await stat(part.log)).size > 0) onSkipped({ file: name, lines: undefined });
     return;
   }
-  const lines = readRawLines(part.log);
+  const lines = readRawLines(part.log, after?.end);
   const pending: RawLine[] = [];
   let skipped = 0;
   // The number of consecutive records whose line was not found.
   let unmatchedRecords = 0;
-  const { header, records } = await openJournal(journal);
+  const { header, records } = await openJournal(journal, after && after.offset + formatRecord(after).length);
   if (header === undefined) return onSkipped({ file: name, lines: undefined });
-  let { head } = header;
+  let { head } = after ?? header;
   try {
     for await (const record of records) {
       if (record === undefined) break;

@@ -21,6 +21,9 @@ export const SORTS = {
   dryRun: { verb: 'update', annotations: { [AUDIT_DRY_RUN]: 'true' } },
   revealOverBus: { ...REVEAL, requestURI: 'bus' },
   imported: { stageTimestamp: '2020-01-01T00:00:00.000Z' },
+  fromFastClock: { stageTimestamp: timeOf(400) },
+  withOffset: { stageTimestamp: '2025-12-31T20:00:00-05:00' },
+  oddTime: { stageTimestamp: ['Jan 1 2026 00:30 GMT'] },
   oddStatus: { responseStatus: { code: { toString: 1, valueOf: 1 } } },
   noEvent: { kind: 'Other' },
 };

@@ -1,0 +1,60 @@
+// Records are not in the order of their timestamps, because clocks differ and old events can be imported. Only the lines
+// themselves can therefore prove that they are too old for a search, but looking at their timestamps is far cheaper than
+// verifying and parsing them.
+import { type LogPart, readChunks, readRawLines } from './files.ts';
+import { nextHead } from './journal.ts';
+import { firstFrom, lastBefore, type PlacedRecord } from './position.ts';
+
+/** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
+export const CLOCK_SKEW_MS = 300_000;
+
+/** Matches a timestamp, or else anything that could be one in an unusual spelling, such as an escaped letter. */
+const TIMESTAMP = /"stageTimestamp"(?::"([\w:.+-]*)")?|\\u00[4-7]/gu;
+const LINE_END = 0x0a;
+
+/**
+ * Finds how much of a file a search for events since this time can skip. Lines that were stored since then are never
+ * skipped, so that the search notices if one was backdated.
+ * @returns the last record to skip, `all`, or undefined if the search must read the whole file
+ * @throws the same errors as readRawLines
+ */
+export async function findOldLines(
+  { log, journal }: LogPart & { log: string },
+  sinceMs: number,
+): Promise<PlacedRecord | 'all' | undefined> {
+  if (journal === undefined) return undefined;
+  const recentFrom = await findRecent(log, sinceMs);
+  const storedBeforeNs = (sinceMs - CLOCK_SKEW_MS) * 1e6;
+  const last = await lastBefore(
+    journal,
+    ({ end, storedAtNs }) => end <= recentFrom && storedAtNs < storedBeforeNs,
+  );
+  if (last === undefined) return undefined;
+  if (recentFrom === Number.POSITIVE_INFINITY && !(await firstFrom(journal, last.offset + 1))) return 'all';
+  if (log.endsWith('.gz')) return undefined;
+  // Verify one of the old lines, because the journal's offsets are wrong if earlier lines were added or removed.
+  const skipped = await lastBefore(journal, ({ end }) => end < last.end);
+  const next = skipped && (await firstFrom(journal, skipped.offset + 1));
+  if (skipped === undefined || next === undefined) return undefined;
+  for await (const { bytes } of readRawLines(log, skipped.end))
+    return nextHead(skipped.head, next, bytes) === next.head ? skipped : undefined;
+  return undefined;
+}
+
+/** Returns an offset in the first line that may be recent enough, or infinity if there is none. */
+async function findRecent(log: string, sinceMs: number): Promise<number> {
+  let offset = 0;
+  let partial = '';
+  for await (const chunk of readChunks(log)) {
+    const end = chunk.lastIndexOf(LINE_END) + 1;
+    if (end > 0) {
+      const lines = partial + chunk.toString('latin1', 0, end);
+      for (const { 1: time, index } of lines.matchAll(TIMESTAMP))
+        if (time === undefined || Date.parse(time) >= sinceMs) return offset + index;
+      offset += lines.length;
+      partial = '';
+    }
+    partial += chunk.toString('latin1', end);
+  }
+  return Number.POSITIVE_INFINITY;
+}
