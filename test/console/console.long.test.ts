@@ -516,6 +516,13 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('Your token has expired or was revoked');
   });
 
+  test('the activity screen says how far a log that is behind reaches', async () => {
+    const json = { items: [], next_cursor: null, unverified: 0, complete_until: '2026-06-15T12:00:00.000Z' };
+    await tab.page.route('**/audit?*', (route) => route.fulfill({ json }));
+    await tab.signIn(world.stack.secrets.adminToken, 'activity?name=behind');
+    await tab.sees('is behind, so requests after').finally(() => tab.page.unrouteAll({ behavior: 'wait' }));
+  });
+
   test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
     const text = await log.readFile('latin1');

@@ -5,6 +5,9 @@ import { after, before, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { type ApiClient, createApiClient, type ServiceProcess, startService } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
+import { namesOf } from '../../packages/audit-log/src/index.ts';
+import { runInProcess } from '../../packages/cli/test/in-process.ts';
+import { acquireFileLock } from '../../packages/service-kit/src/index.ts';
 import { eventOf, publishList, readIds } from '../../services/audit-sink/test/support.ts';
 import { type ApiWorld, plain, startWorld } from '../../services/pillar-api/test/support.ts';
 import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
@@ -16,6 +19,7 @@ type Log = 'first' | 'copy';
 type Page = { ids: string[]; cursor: string | null };
 
 const LIMIT = { limitMs: 60_000 };
+const startedAt = new Date().toISOString();
 const owner = new AsyncDisposableStack();
 const sinks = new Map<Log, ServiceProcess>();
 /** Alice's records, newest first. */
@@ -56,7 +60,7 @@ async function signal(log: Log, name: NodeJS.Signals): Promise<void> {
 }
 
 /** Stores three messages of five records, so that pages of four end inside a message. */
-async function storeRecords(): Promise<void> {
+async function storeRecords(logs: Iterable<Log> = sinks.keys()): Promise<void> {
   for (let message = 0; message < 3; message += 1) {
     const ids = Array.from({ length: 5 }, (_, i) => `record-${stored.length + i}`);
     await publishList(
@@ -65,7 +69,7 @@ async function storeRecords(): Promise<void> {
     );
     stored.unshift(...ids.toReversed());
   }
-  for (const log of sinks.keys()) await untilWritten(log, stored[0] ?? '');
+  for (const log of logs) await untilWritten(log, stored[0] ?? '');
 }
 
 function untilWritten(log: Log, id: string) {
@@ -92,6 +96,41 @@ test('a search finishes without gaps or repeats when the first log stops respond
   const continued = await readPage(begun).finally(() => signal('first', 'SIGCONT'));
   await signal('copy', 'SIGSTOP');
   await assertFinishes(continued).finally(() => signal('copy', 'SIGCONT'));
+});
+
+test('a search uses the copy while the first log is behind, and without the copy says how far it reaches', async () => {
+  await signal('first', 'SIGTERM');
+  {
+    // An audit-sink that waits for the lock answers searches but writes nothing, like one with a full disk.
+    using _lock = await acquireFileLock(
+      namesOf(logPathOf('first')).lock,
+      AbortSignal.timeout(60_000),
+      () => {},
+    );
+    await startSink('first');
+    const stoppedAt = new Date().toISOString();
+    await storeRecords(['copy']);
+    await assertFinishes(await readPage());
+
+    await signal('copy', 'SIGTERM');
+    const reach = String(plain(await world.admin.call('GET', '/audit?limit=1')).complete_until);
+    assert.ok(reach > startedAt && reach <= stoppedAt, reach);
+    const env = { COLONNADE_URL: world.api.url, COLONNADE_TOKEN: world.adminToken };
+    for (const words of [
+      ['audit', 'list', '--limit', '1'],
+      ['exposure', '--user', 'alice'],
+    ]) {
+      const { stdout, stderr } = await runInProcess(words, { env, cwd: world.dir });
+      assert.ok((stdout + stderr).includes(`after ${reach}`), stdout + stderr);
+    }
+  }
+  await startSink('copy');
+  await waitFor(
+    'a complete answer',
+    async () => !('complete_until' in plain(await world.admin.call('GET', '/audit?limit=1'))),
+    LIMIT,
+  );
+  await storeRecords();
 });
 
 test('cursors work between this release and the previous one', () => checkCursors(LAST_RELEASE));

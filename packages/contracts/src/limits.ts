@@ -106,6 +106,8 @@ export const LIMITS = {
   auditSearches: 8,
   /** Time that an audit log search spends on one page. */
   auditSearchMs: 1000,
+  /** Time that a search waits for an audit log to take the records that are still in the stream. */
+  auditCatchUpMs: 1500,
   /** Time that a search waits for one of a cluster's audit logs before it also tries the other. */
   auditSilenceMs: 2000,
   /** Characters in each string of an audit log search result. */

@@ -15,8 +15,10 @@ import {
   type Stretch,
   summarise,
 } from '@colonnade/audit-log';
-import { type Route, route } from '@colonnade/bus';
+import { type Bus, type Route, route } from '@colonnade/bus';
 import {
+  auditCopyConsumer,
+  auditFileConsumer,
   auditSearch,
   auditSearchCopy,
   ColonnadeError,
@@ -28,6 +30,7 @@ import {
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
 import type { AuditSinkConfig } from './config.ts';
+import { findReach } from './reach.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchAnswer = ReturnType<typeof auditSearch.response.parse>;
@@ -46,14 +49,27 @@ export function createKnownStretches(): KnownStretches {
 export function searchRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
   known: KnownStretches,
+  bus: Pick<Bus, 'consumerState'>,
 ): Route {
-  return route(logCopy ? auditSearchCopy : auditSearch, async (request, call) => {
-    if (logPath === '-' || logFormat !== 'json') {
-      const how = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
-      throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
-    }
-    return searchLog(logPath, request, Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2), known);
-  });
+  const readState = () => bus.consumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
+  return route(
+    logCopy ? auditSearchCopy : auditSearch,
+    async ({ with_reach: withReach, ...request }, call) => {
+      if (logPath === '-' || logFormat !== 'json') {
+        const how = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
+        throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
+      }
+      const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
+      const reach = withReach ? await findReach(logPath, readState, waitMs) : undefined;
+      const page = await searchLog(
+        logPath,
+        request,
+        Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
+        known,
+      );
+      return { ...page, ...(reach && { complete_until: reach }) };
+    },
+  );
 }
 
 /**

@@ -49,7 +49,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   const known = createKnownStretches();
-  const routes = [searchRoute(config, known)];
+  const routes = [searchRoute(config, known, bus)];
   const health = createHealth();
   const readOfHost = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],

@@ -69,6 +69,10 @@ export const OVERVIEW = [
           .api()
           .call('GET /audit', { query: { ...filter, notes, limit: String(limit), cursor } });
         unverified += Number(page.unverified);
+        if (page.complete_until !== undefined)
+          session.out.note(
+            `warning: the audit log is behind, so requests after ${page.complete_until} are missing. Run "colonnade health".`,
+          );
         return page;
       };
       await showPages(session, options.limit, read, session.isForPerson ? AUDIT_SENTENCES : AUDIT_COLUMNS);

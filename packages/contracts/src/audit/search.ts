@@ -88,6 +88,8 @@ export const auditSearch = defineEndpoint({
     with_pillarenv: z.boolean().optional(),
     /** Also return `position`. */
     with_position: z.boolean().optional(),
+    /** Wait briefly for the log to catch up with the stream, and return `complete_until` if it doesn't. */
+    with_reach: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -102,6 +104,8 @@ export const auditSearch = defineEndpoint({
     oldest: z.string().optional(),
     /** The number of lines skipped because they do not match the hash chain. */
     unverified: int({ min: 0 }),
+    /** The log is behind, and lacks the records that were stored after this time. */
+    complete_until: z.string().optional(),
     next: z.string().optional(),
     /**
      * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may

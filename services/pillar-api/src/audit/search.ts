@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bus, isNoResponders, isNotPermitted, isTimeout } from '@colonnade/bus';
 import {
   type AuditCursor,
@@ -14,7 +15,7 @@ import {
 import type { z } from 'zod';
 
 type Requester = Pick<Bus, 'request'>;
-type Search = Omit<z.output<typeof auditSearch.request>, 'with_position'>;
+type Search = Omit<z.output<typeof auditSearch.request>, 'with_position' | 'with_reach'>;
 type Answer = z.output<typeof auditSearch.response>;
 type Page = Omit<Answer, 'position'>;
 type Answered = { answer: Answer; cursor: AuditCursor };
@@ -47,6 +48,7 @@ export async function searchAudit(bus: Requester, { after, ...search }: Search, 
     items: [...page.items, ...more.items],
     unverified: page.unverified + more.unverified,
     ...(oldest !== undefined && { oldest }),
+    ...(page.complete_until !== undefined && { complete_until: page.complete_until }),
   };
 }
 
@@ -56,7 +58,10 @@ function pageOf({ answer: { position, next, ...page }, cursor }: Answered): Page
     : { ...page, next: formatAuditCursor({ ...cursor, place: next, position }) };
 }
 
-/** Queries the cursor's log, and also the other log if that one fails or is slow. The first response wins. */
+/**
+ * Queries the cursor's log, and also the other log if that one fails, is slow or is behind. The first response wins,
+ * unless the other one reaches further.
+ */
 async function askEitherLog(
   bus: Requester,
   search: Search,
@@ -73,13 +78,26 @@ async function askEitherLog(
   const inOther = { ...cursor, place: undefined, log: OTHER[cursor.log] };
   const other = isTime.then(() => askLog(bus, search, inOther, call));
   try {
-    return await Promise.any([preferred, other]);
+    const first = await Promise.any([preferred, other]);
+    if (first.answer.complete_until === undefined) return first;
+    askOther();
+    return await chooseFresher(first, first.cursor.log === cursor.log ? other : preferred, call);
   } catch {
     // Both logs failed. A single host has no second log, so report the preferred log's error.
     return await preferred;
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Returns the other log's answer if it arrives in time and reaches further than that of the log that is behind. */
+async function chooseFresher(behind: Answered, other: Promise<Answered>, call: Call): Promise<Answered> {
+  const tooLate = sleep(remainingMs(call) * 0.8, behind, { ref: false });
+  // If the other log fails, the answer that we have is still correct, because it says how far it reaches.
+  const second = await Promise.race([other.catch(() => behind), tooLate]);
+  const reachOf = ({ answer }: Answered) =>
+    answer.complete_until === undefined ? Number.POSITIVE_INFINITY : Date.parse(answer.complete_until);
+  return reachOf(second) > reachOf(behind) ? second : behind;
 }
 
 /**
@@ -103,15 +121,27 @@ async function beginOtherLog(bus: Requester, search: Search, cursor: AuditCursor
 
 async function askLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
   const endpoint = ENDPOINTS[cursor.log];
-  const ask = (after: string, more?: { with_position: true }) =>
+  const ask = (after: string, more?: { with_position: true; with_reach?: true }) =>
     bus.request(endpoint, { ...search, ...(after && { after }), ...more }, call);
-  const answer = await ask(formatAuditCursor(cursor), { with_position: true }).catch((thrown: unknown) => {
-    // An audit-sink from an earlier release rejects `with_position` and understands only `place`.
-    const isEarlier = thrown instanceof ColonnadeError && thrown.code === 'bad_request';
-    if (!isEarlier || (cursor.place === undefined && cursor.position !== undefined)) throw thrown;
+  const askPage = () => ask(formatAuditCursor(cursor), { with_position: true });
+  const isFirstPage = cursor.place === undefined && cursor.position === undefined;
+  const asked = isFirstPage
+    ? ask(formatAuditCursor(cursor), { with_position: true, with_reach: true }).catch((thrown: unknown) =>
+        isEarlierRelease(thrown) ? askPage() : Promise.reject(thrown),
+      )
+    : askPage();
+  const answer = await asked.catch((thrown: unknown) => {
+    // The earliest releases also reject `with_position`, and understand only `place`.
+    if (!isEarlierRelease(thrown) || (cursor.place === undefined && cursor.position !== undefined))
+      throw thrown;
     return ask(cursor.place ?? '');
   });
   return { answer, cursor };
+}
+
+/** An audit-sink from an earlier release rejects the fields that it doesn't know. */
+function isEarlierRelease(thrown: unknown): boolean {
+  return thrown instanceof ColonnadeError && thrown.code === 'bad_request';
 }
 
 const failoverDelayMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);

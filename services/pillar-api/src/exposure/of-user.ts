@@ -7,7 +7,7 @@ import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isGenerated } from '../generated/slots.ts';
 import { createMovedFinder, type FindMoved } from './moved-fields.ts';
 import { findShown, type ProposalStore, readOffers, traceProposal, traceReveals } from './proposed.ts';
-import { type Found, joinFindings, UNVERIFIED } from './secrets.ts';
+import { type Found, joinFindings, limitsOfAudit } from './secrets.ts';
 import { type Offers, type Reveal, traceFormerFields, traceUser } from './trace.ts';
 import { type Place, readPlace, STAGES, writePlace } from './user-cursor.ts';
 
@@ -224,7 +224,7 @@ async function readAudit(
 ): Promise<AuditPage | undefined> {
   try {
     const page = await searchAudit(bus, { limit: STEP, ...filter, ...(after && { after }) }, call);
-    if (page.unverified > 0) found.limits.push(UNVERIFIED);
+    found.limits.push(...limitsOfAudit(page));
     return page;
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError && ['conflict', 'not_found'].includes(thrown.code))) throw thrown;

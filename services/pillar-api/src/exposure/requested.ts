@@ -3,7 +3,7 @@ import type { Bus } from '@colonnade/bus';
 import { type Call, ColonnadeError, LIMITS, remainingMs, restartCall } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import type { MinionKey } from '../minions/reach.ts';
-import { UNVERIFIED } from './secrets.ts';
+import { limitsOfAudit } from './secrets.ts';
 
 /** The environments that a minion was served, which can be any of them if a merger has `PILLARENV_POLICY=trust`. */
 type Requested = { envs: Set<string>; limits: string[]; next: string | undefined };
@@ -36,7 +36,7 @@ export async function readRequested(
         for (const env of pillarenv.split(',')) found.envs.add(env.trim());
         if (pillarenv.length >= MAX_PILLARENV_CHARS) found.limits.push(CUT_SHORT);
       }
-      if (page.unverified > 0) found.limits.push(UNVERIFIED);
+      found.limits.push(...limitsOfAudit(page));
       after = page.next;
       if (after === undefined) at += 1;
     } catch (thrown) {

@@ -20,7 +20,14 @@ export type Finding = { pillar: PillarRecord; secret: Secret; why: readonly Why[
 /** One page of findings. `limits` are sentences about what the page could not account for. */
 export type Found = { findings: Finding[]; limits: string[]; next: string | undefined };
 
-export const UNVERIFIED = 'Some lines of the audit log failed the hash chain check and were skipped.';
+/** Describes what a page of the audit log lacks. */
+export function limitsOfAudit(page: { unverified: number; complete_until?: string | undefined }): string[] {
+  const { unverified, complete_until: reach } = page;
+  return [
+    ...(unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : []),
+    ...(reach === undefined ? [] : [`The audit log is behind, so requests after ${reach} are missing.`]),
+  ];
+}
 
 export function secretsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Secret[] {
   if (isWholeSecret(pillar)) return [{ field: '', ids: [], isGenerated: false }];

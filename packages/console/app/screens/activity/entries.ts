@@ -7,7 +7,7 @@ import { PAGE_ROWS, readPages } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
 import { ifMissing, touches } from '../../api/safeguards.ts';
 import { linkTo } from '../../lib/address.ts';
-import { DAY_MS, formatCount } from '../../lib/format.ts';
+import { DAY_MS, formatCount, formatExact } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import type { Entry } from './entry.ts';
 import { groupGenerated } from './generated.ts';
@@ -58,19 +58,26 @@ export async function readEntries(
     .catch(orWith({}));
   const items = show === 'all' ? found.items : withoutRepeats(found.items);
   const page = mapPage({ ...found, items }, fromAudit);
-  if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();
-  const deed = `skipped ${formatCount(found.unverified, 'line')} that failed the hash chain check. Run`;
-  const warning: Entry = {
-    id: `unverified ${cursor}`,
-    at,
-    kind: 'failed',
-    user: 'audit-sink',
-    deed,
-    object: 'colonnade audit verify',
-    details: {},
-  };
-  return { ...page, items: [warning, ...page.items] };
+  return { ...page, items: [...warningsOf(found, at, cursor), ...page.items] };
+}
+
+/** Returns the rows that say what a page of the audit log lacks. */
+function warningsOf(
+  { unverified, complete_until: reach }: { unverified: number; complete_until?: string | undefined },
+  at: string,
+  cursor: string | undefined,
+): Entry[] {
+  const row = (id: string, deed: string, object: string): Entry[] => [
+    { id, at, kind: 'failed', user: 'audit-sink', deed: `${deed}. Run`, object, details: {} },
+  ];
+  const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
+  return [
+    ...(reach
+      ? row('behind', `is behind, so requests after ${formatExact(reach)} are missing`, 'colonnade health')
+      : []),
+    ...(unverified > 0 ? row(`unverified ${cursor}`, skipped, 'colonnade audit verify') : []),
+  ];
 }
 
 /** Drops the request that applied a proposal if its changes have their own records, which say the same and more. */
