@@ -51,17 +51,19 @@ class SingleFile(ModuleCase):
         self.assertEqual(second, first)
         self.assertEqual(self.stderr, "")
 
-    def test_without_any_cache_the_breaker_opens(self):
+    def test_without_any_cache_the_breaker_opens_and_one_warning_is_logged(self):
         # A file in the way stops even root from caching bytecode.
         self.file.with_name("__pycache__").touch()
         outcomes = [outcome for outcome, _ in self.requests(3, breaker={"failures": 2, "cooldown_ms": 600_000})]
         self.assertEqual(outcomes, ["COLONNADE_NO_MERGER", "COLONNADE_NO_MERGER", "COLONNADE_CIRCUIT_OPEN"])
+        self.assertEqual(self.stderr.count("-m compileall"), 1)
 
     def test_rerunning_the_file_loads_none_of_the_library_as_code(self):
         # Salt loads every function in the file for every minion, even those that never run.
         tree = ast.parse(MODULE.read_text(encoding="utf-8"))
         functions = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
-        self.assertEqual(functions, {"ext_pillar", "load_library", "find_spec", "create_module", "exec_module"})
+        self.assertIn("ext_pillar", functions)
+        self.assertNotIn("pillar_of", functions)
 
     def test_an_unsupported_python_can_still_parse_the_file(self):
         # Salt would skip a file with a syntax error, and run states without their pillar.

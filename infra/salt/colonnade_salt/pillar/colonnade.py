@@ -14,6 +14,7 @@ therefore wait until ``ext_pillar`` is called.
 
 import importlib.util
 import logging
+import os
 import pathlib
 import sys
 
@@ -50,6 +51,15 @@ def load_library() -> None:
     else:
         sys.meta_path.append(_CopyImporter())
     sys.modules.setdefault(spec.name, importlib.util.module_from_spec(spec))
+    _warn_if_uncompiled()
+
+
+def _warn_if_uncompiled() -> None:
+    """Python can't cache bytecode in a read-only directory, and then recompiles this file for every minion."""
+    bytecode = getattr(__spec__, "cached", None)
+    if bytecode and not sys.dont_write_bytecode and not os.path.exists(bytecode):
+        advice = f"run as root: {sys.executable} -m compileall {os.path.dirname(__file__)}"
+        logging.getLogger(__name__).warning("Colonnade: pillars are slower until the module is compiled; %s", advice)
 
 
 class _CopyImporter:
