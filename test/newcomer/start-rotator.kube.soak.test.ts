@@ -35,8 +35,9 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   assert.equal((await cluster.textsOf('shop'))?.['tls.crt'], cert);
 
   await cluster.setSecret('shop', { 'ca.crt': ca.cert });
-  const next = makeCa(dir.path, 'next').issue('ingress');
-  await cluster.setSecret('ingress', { 'tls.crt': next.cert, 'tls.key': next.key });
+  const nextCa = makeCa(dir.path, 'next');
+  const next = nextCa.issue('ingress');
+  await cluster.setSecret('ingress', { 'tls.crt': next.cert, 'tls.key': next.key, 'ca.crt': nextCa.cert });
   await waitFor(
     'the warning',
     async () => /TargetCAOutdated: shop: /u.test(await started.shell('colonnade tls status common')),

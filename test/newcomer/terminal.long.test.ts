@@ -15,7 +15,7 @@ const checkout = path.join(import.meta.dirname, '..', '..');
  */
 async function linesOfReadme(): Promise<string> {
   const readme = await readFile(path.join(checkout, 'README.md'), 'utf8');
-  const [, block] = /^## From a terminal\n+```sh\n([\s\S]*?)^```$/mu.exec(readme) ?? [];
+  const [, block] = /^## From a terminal\n[^#]*?^```sh\n([\s\S]*?)^```$/mu.exec(readme) ?? [];
   assert.ok(block !== undefined, 'the README has such a block');
   const command = `'${process.execPath}' '${path.join(checkout, 'scripts', 'colonnade.mjs')}'`;
   assert.ok(block.includes('npx . '));
@@ -34,7 +34,7 @@ test("the README's terminal commands run as written alongside npm start", {
 }, async () => {
   await using dir = await tempDir('terminal');
   const main = path.join(checkout, 'scripts', 'colonnade.mjs');
-  const started = spawn(process.execPath, [main, 'start', '--exchange', '0'], {
+  const started = spawn(process.execPath, [main, 'start'], {
     cwd: dir.path,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
