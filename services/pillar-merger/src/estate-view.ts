@@ -15,7 +15,7 @@ import {
 import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
-/** The store doesn't report changes to inventories, so their pieces are valid only until its clock advances. */
+/** The store doesn't report every change to an inventory, so those pieces are valid only until its clock advances. */
 export type PieceKey = ChangeKey | `inventory:${string}`;
 
 export type Piece =

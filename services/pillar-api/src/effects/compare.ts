@@ -74,9 +74,8 @@ type Group = {
   /** Keyed by pillar name. */
   schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
-  outcomes?: ByName;
-  /** The names in its scopes that depend on grains. */
-  ofGrains?: readonly string[];
+  /** The outcomes that its minions share, and the names in its scopes that depend on each minion's grains instead. */
+  compared?: { outcomes: ByName; ofGrains: readonly string[] };
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
 export type Groups = readonly Group[];
@@ -167,24 +166,31 @@ export function createComparer({
     return outcomes;
   }
 
+  function compareShared(group: Group): NonNullable<Group['compared']> {
+    const all = [...namesIn(group)];
+    const shared = group.isTouched ? all.filter((name) => !usesGrains(name)) : [];
+    return { outcomes: compareNames(group, shared), ofGrains: all.filter(usesGrains) };
+  }
+
   /** Merges a name separately for this minion only if it depends on the minion's own pillars or grains. */
   function compareInGroup(
     group: Group,
     own: Both<Scope> | undefined,
     grains: Both<ValueObject> | undefined,
   ): Outcome[] {
-    group.outcomes ??= group.isTouched ? compareNames(group, namesIn(group)) : new Map();
-    if (own === undefined && grains === undefined) return [...group.outcomes.values()];
+    group.compared ??= compareShared(group);
+    const { outcomes } = group.compared;
+    const ofGrains = grains !== undefined || group.isTouched ? group.compared.ofGrains : [];
+    if (own === undefined && ofGrains.length === 0) return [...outcomes.values()];
     const ownNames = namesOf(own?.flatMap((side) => [...side.values()]) ?? []);
     if (ownNames.includes(EVERY_NAME)) for (const name of namesIn(group)) ownNames.push(name);
     const again = follow(graphs, 'referrers', ownNames);
-    group.ofGrains ??= [...namesIn(group)].filter(usesGrains);
-    for (const name of grains === undefined ? [] : group.ofGrains) again.add(name);
+    for (const name of ofGrains) again.add(name);
     const alone = {
       ...group,
       scopes: both(group.scopes, (shared, i) => (own ? [...shared, own[i]] : shared)),
     };
-    const shared = [...group.outcomes].flatMap(([name, outcome]) => (again.has(name) ? [] : outcome));
+    const shared = [...outcomes].flatMap(([name, outcome]) => (again.has(name) ? [] : outcome));
     return [...shared, ...compareNames(alone, again, grains).values()];
   }
 
