@@ -9,6 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
+import { MongoClient } from 'mongodb';
+import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
+import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type BenchStack, importRecords } from './bench-stack.ts';
 import { openFilled } from './fill.ts';
@@ -72,9 +75,11 @@ export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promis
     plainPillars(collectionTarget(`site-${n}`, owner), ['base_2', 'dns', 'mirror']),
   );
   await writeEach(store, shape.minions, (n) => minionChanges(shape.minion(n)));
-  // A new reference also makes pillar-api look for missing passwords.
+  if (bench.storePids.length > 0) await insertInventories(bench.place, shape);
+  else await writeEach(store, shape.minions, (n) => [inventoryChange(shape.minion(n))]);
+  // A new reference also makes pillar-api look for missing passwords. `force` skips a pass over all minions.
   const outline = { site: { '!ref': 'colonnade:grains:site' } };
-  await bench.api.call('POST', '/pillars', { tgt_type: 'root', name: 'location', outline });
+  await bench.api.call('POST', '/pillars?force=true', { tgt_type: 'root', name: 'location', outline });
   const last = range(shape.minions).findLast((n) => hasPassword(n % shape.roles)) ?? 0;
   const pillarenv = [minionEnv(shape.minion(last).id, MASTER)];
   const isDone = async () => (await store.pickPillars({ pillarenv, isSecret: true })).length > 0;
@@ -128,13 +133,31 @@ function plainPillars(target: ResolvedTarget, names: readonly string[]): ImportC
   }));
 }
 
-function minionChanges({ id, facts, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
+function minionChanges({ id, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
   const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
   return [
     { kind: 'minion.put', expect: 'absent', record, byRule },
-    { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } },
     ...plainPillars(minionTarget(id, MASTER), ['network']),
   ];
+}
+
+function inventoryChange({ id, facts }: ReturnType<Shape['minion']>): ImportChange {
+  return { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } };
+}
+
+/** Bypasses the store on MongoDB, where it would send four requests for each inventory. */
+async function insertInventories(place: string, shape: Shape): Promise<void> {
+  await using client = new MongoClient(place);
+  const received = { receivedBy: 'bench', receivedAtMs: Date.now(), accepted: true, tick: 1 };
+  const documents = range(shape.minions)
+    .map(shape.minion)
+    .map(({ id, facts }) =>
+      toDocument('inventories', { master: MASTER, id, facts: JSON.stringify(facts), ...received }),
+    );
+  await client
+    .db()
+    .collection(TABLE_NAMES.inventories)
+    .insertMany(documents, { writeConcern: { w: 'majority' } });
 }
 
 /** Writes the changes for each number below `count`, the way that an import does. */
