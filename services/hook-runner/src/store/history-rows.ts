@@ -46,6 +46,8 @@ type Note = { place: number; name: string; id: number };
  */
 export function createHistoryRows(db: Database, write: Write) {
   let sent = 0;
+  /** The notes up to this place have been sent, but a full disk has kept them from being deleted. */
+  let sentPlace = 0;
   const read = (table: string, id: number): HistoryRow => {
     const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);
     if (row === undefined) return { table, id, payload: DELETED };
@@ -75,7 +77,8 @@ export function createHistoryRows(db: Database, write: Write) {
       send: (rows: HistoryRow[]) => Promise<unknown>,
       mostBytes = Number.POSITIVE_INFINITY,
     ): Promise<boolean> {
-      const notes = db.all<Note>('SELECT rowid AS place, * FROM uncopied ORDER BY rowid LIMIT ?', limit);
+      const sql = 'SELECT rowid AS place, * FROM uncopied WHERE rowid > ? ORDER BY rowid LIMIT ?';
+      const notes = db.all<Note>(sql, sentPlace, limit);
       const rows = new Map<string, HistoryRow>();
       let [count, bytes, last] = [0, 0, 0];
       for (const { name, id, place } of notes) {
@@ -89,15 +92,18 @@ export function createHistoryRows(db: Database, write: Write) {
       }
       if (count === 0) return false;
       await send([...rows.values()]);
+      [sent, sentPlace] = [sent + count, last];
       // If a power loss undoes this, the rows are simply sent again.
       write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
-      sent += count;
+      // An empty table numbers its rows from 1 again.
+      sentPlace = 0;
       return true;
     },
     /** @returns a function that tells whether all changes made so far have been sent */
     watchChanges(): () => boolean {
-      const sql = 'SELECT (SELECT max(rowid) FROM uncopied) - (SELECT min(rowid) FROM uncopied) + 1 AS n';
-      const wanted = sent + (db.get<{ n: number | null }>(sql)?.n ?? 0);
+      const sql = `SELECT (SELECT max(rowid) FROM uncopied)
+        - (SELECT min(rowid) FROM uncopied WHERE rowid > ?) + 1 AS n`;
+      const wanted = sent + (db.get<{ n: number | null }>(sql, sentPlace)?.n ?? 0);
       return () => sent >= wanted;
     },
     forgetOldest: (bytes: number) => forgetOldest(db, write, bytes),
