@@ -5,7 +5,7 @@ import type { Release } from './hosts/release.ts';
 import { type Installation, type Instance, instancesOf, nameOf, reachable } from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
 import { retry, tryFor } from './retry.ts';
-import { checkStoring } from './servers/nats.ts';
+import { canReachNats, checkStoring } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 
 export type Rollout = {
@@ -35,7 +35,7 @@ export async function rollOut(
     unready,
     async (one) =>
       findInstalled(rollout.installed, one) !== undefined &&
-      (isNats(one.part) || isOutdated(site, one, rollout)) &&
+      (isOutdated(site, one, rollout) || (await mayNeedRepair(site, one))) &&
       (await isRunning(site, one)),
   );
   const stopped = unready.filter((one) => !suspects.includes(one));
@@ -91,6 +91,11 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
     );
   }
   return stuck;
+}
+
+/** If this machine cannot even connect, then the fault may be its own, and would restart all servers at once. */
+async function mayNeedRepair(site: Installation, { part, host }: Instance): Promise<boolean> {
+  return isNats(part) && (await canReachNats(site, part, host));
 }
 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */

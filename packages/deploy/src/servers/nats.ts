@@ -75,6 +75,11 @@ export async function probeNats(site: Installation, part: NatsPart, host: string
   return `${streams.length} streams`;
 }
 
+/** Whether this machine can sign in to a server, whatever the state of its streams. */
+export function canReachNats(site: Installation, part: NatsPart, host: string): Promise<boolean> {
+  return withNats(site, part === 'nats' ? 'operator' : part, async () => true, host).catch(() => false);
+}
+
 const NOT_A_MEMBER = 10_044;
 
 /**
