@@ -47,8 +47,10 @@ export async function underTraffic(
   work: (untilSteady: () => Promise<void>) => Promise<void>,
   proxies: readonly Host[] = site.hosts.all,
 ): Promise<number> {
-  const writer = await startWrites(site, proxies);
   const salt = await startSaltRequests(site.operator);
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(salt.stop);
+  const writer = await startWrites(site, proxies);
   const requests = (): Write[] =>
     salt.answers.map(({ password, errors, ...times }) =>
       password === null ? { ...times, error: String(errors) } : times,
@@ -100,6 +102,8 @@ async function startWrites({ operator }: Site, proxies: readonly Host[]) {
     const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json', ...more };
     const options = { method, ca, headers, agent: false, signal: AbortSignal.timeout(WRITE_MS) };
     const request = https.request(`https://${address}:8443/pillars/${pid}${path}`, options);
+    // A reset after the headers also fails the body, but the request would throw it as an uncaught error.
+    request.on('error', () => {});
     const [answer] = await once(request.end(JSON.stringify(body)), 'response');
     const got = (await json(answer)) as { etag: string; clock: number; detail: string };
     if (answer.statusCode !== 200) throw new Error(`${address} answered ${answer.statusCode}: ${got.detail}`);
