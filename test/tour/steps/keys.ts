@@ -3,7 +3,7 @@ import type { Step } from '../run-steps.ts';
 
 export const keys: Step<Installation> = {
   title: 'Workload identities and key rotation (crypto-kms)',
-  async run({ narrator, shell, list }) {
+  async run({ narrator, shell }) {
     narrator.say(
       "shop gets a short-lived token to call another system, the warehouse. The jose library verifies it with Colonnade's public keys, and refuses it for any other audience.",
     );
@@ -19,11 +19,7 @@ export const keys: Step<Installation> = {
     );
     await using master = await shell.background('ask-pillar shop-1.example --repeat', 'until stopped');
     await shell.run('colonnade key rotate pillars', 'pillars-v2');
-    await shell.until('the new version to become active', async () => {
-      const versions = await list<{ kid: string; state: string }>('/keys');
-      return versions.some(({ kid, state }) => kid === 'pillars-v2' && state === 'active');
-    });
-    await shell.run('colonnade key rewrap pillars --wait');
+    await shell.run('colonnade key rewrap pillars --wait', /^kid +pillars-v2$/mu, /^left +0$/mu);
     await shell.run('colonnade key min-version pillars 2 --yes');
     await master.kill(/^all \d+ requests returned the same pillar$/mu);
     await shell.run(
