@@ -86,7 +86,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
 
   const token = await readFile(String(env.COLONNADE_TOKEN_FILE), 'utf8');
   const api = createApiClient(String(env.COLONNADE_URL), token.trim());
-  const consoleLink = capture(output, /(http:\S+\/console\/#\S+)/u);
+  const consoleLink = capture(output, /(http:\S+\/console\/#\S+)/u).replace(/#[^?]*/u, '#/system');
   const running = started.move();
   return {
     dir,
