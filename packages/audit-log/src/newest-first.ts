@@ -5,7 +5,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST } from '@colonnade/contracts';
 import { type LogPart, listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, nextHead, parseRecord } from './journal.ts';
-import { CLOCK_SKEW_MS } from './old-lines.ts';
 import { hasReached, type Place, placeOf, positionAt } from './position.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import {
@@ -22,6 +21,8 @@ import {
 const BLOCK_BYTES = 128 * 1024;
 /** Compressed logs use larger blocks, because each block requires decompressing the file from the start. */
 const COMPRESSED_BLOCK_BYTES = 16 * BLOCK_BYTES;
+/** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
+const CLOCK_SKEW_MS = 300_000;
 const CATCH_UP_POLL_MS = 50;
 
 export type NewestSearch<T> = {

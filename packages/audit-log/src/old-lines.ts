@@ -5,9 +5,6 @@ import { type LogPart, readChunks, readRawLines } from './files.ts';
 import { nextHead } from './journal.ts';
 import { firstFrom, lastBefore, type PlacedRecord } from './position.ts';
 
-/** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
-export const CLOCK_SKEW_MS = 300_000;
-
 /** Matches a timestamp, or else anything that could be one in an unusual spelling, such as an escaped letter. */
 const TIMESTAMP = /"stageTimestamp"(?::"([\w:.+-]*)")?|\\u00[4-7]/gu;
 const LINE_END = 0x0a;
@@ -24,7 +21,7 @@ export async function findOldLines(
 ): Promise<PlacedRecord | 'all' | undefined> {
   if (journal === undefined) return undefined;
   const recentFrom = await findRecent(log, sinceMs);
-  const storedBeforeNs = (sinceMs - CLOCK_SKEW_MS) * 1e6;
+  const storedBeforeNs = sinceMs * 1e6;
   const last = await lastBefore(
     journal,
     ({ end, storedAtNs }) => end <= recentFrom && storedAtNs < storedBeforeNs,

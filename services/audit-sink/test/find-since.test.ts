@@ -77,7 +77,7 @@ test('it does not verify older lines, but reports a recent line that was backdat
   await using log = await openSearchedLog();
   await log.write(reads(200));
   const since = timeOf(190);
-  await edit(log.file, (text) => text.replace('Metadata', 'metadata'));
+  await edit(log.file, (text) => text.replace(timeOf(187), timeOf(1)));
   const { found, skipped } = await find(log, { since });
   assert.deepEqual([found.length, skipped], [11, []]);
   await edit(log.file, (text) => text.replace(since, timeOf(1)));

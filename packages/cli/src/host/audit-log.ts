@@ -38,7 +38,7 @@ export const auditFind = defineCommand({
   group: 'find out who did what, and verify the audit log',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. Lines that are not in the journal are skipped, and the exit code is 8.',
+    'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. Lines that are not in the journal are skipped, and the exit code is 8. With --since, older lines are not checked, so only "audit verify" proves that the whole log is intact.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
