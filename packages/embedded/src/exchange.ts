@@ -6,7 +6,7 @@ import { renderExchangeAccounts } from '@colonnade/bus';
 import { releasePort } from './lasting-port.ts';
 import { writeSecret } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
-import { findNatsServer, startNats } from './servers/index.ts';
+import { startNats } from './servers/index.ts';
 import type { Report } from './servers/tools.ts';
 
 type ExchangeOptions = {
@@ -19,12 +19,15 @@ type ExchangeOptions = {
  * Starts the nats-server for outside services. The result's `apiEnv` holds the settings for pillar-api.
  * @throws ColonnadeError `unavailable` if the server fails to start
  */
-export async function startExchange({ dir, report, syncAlways = true }: ExchangeOptions, held: HeldPort) {
+export async function startExchange(
+  { dir, report, syncAlways = true }: ExchangeOptions,
+  binary: string,
+  held: HeldPort,
+) {
   const keyFile = path.join(dir, 'secrets', 'exchange-key');
   if (!existsSync(keyFile)) await writeSecret(keyFile, randomBytes(32).toString('base64url'));
   const accounts = renderExchangeAccounts((await readFile(keyFile, 'utf8')).trimEnd());
   const configText = syncAlways ? `jetstream { sync_interval: always }\n${accounts}` : accounts;
-  const { path: binary } = await findNatsServer({ report });
   const server = await startNats({
     binary,
     dir: path.join(dir, 'exchange'),

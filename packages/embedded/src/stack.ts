@@ -31,6 +31,8 @@ export type StackOptions = {
   httpPort?: number;
   /** The exchange's port, chosen in the same way. If it is omitted, no exchange is started. */
   exchangePort?: number | undefined;
+  /** If this is given, the other components start even if the exchange doesn't. */
+  onExchangeFailed?: ((error: Error) => undefined) | undefined;
   /** The absolute path of a cluster's kubeconfig. If it is omitted, no tls-rotator is started. */
   kubeconfigFile?: string | undefined;
   /**
@@ -108,10 +110,15 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     report(`${name} on ${part.url}`);
     return part;
   };
+  const findingNats = findNatsServer({ report });
+  const launchExchange = async (held: HeldPort) =>
+    await startExchange(options, (await findingNats).path, held).catch(options.onExchangeFailed);
   const startingServers = [
-    launchNats(options, secrets, ports.nats).then((server) => announce('nats-server', server)),
+    findingNats
+      .then((found) => launchNats(options, secrets, found.path, ports.nats))
+      .then((server) => announce('nats-server', server)),
     launchRedis(options, secrets, ports.redis).then((server) => announce('redis-server', server)),
-    ports.exchange && startExchange(options, ports.exchange),
+    ports.exchange && launchExchange(ports.exchange),
   ] as const;
   const [nats, redis, exchange] = await useAll(started, startingServers);
   await provisionWithRetries(nats, secrets, options);
@@ -186,7 +193,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
 /**
  * Waits for components that start in parallel. `owner` stops them in reverse order, even if one of them fails to start.
  */
-async function useAll<const Starts extends readonly (Promise<AsyncDisposable> | undefined)[]>(
+async function useAll<const Starts extends readonly (Promise<AsyncDisposable | undefined> | undefined)[]>(
   owner: AsyncDisposableStack,
   starts: Starts,
 ): Promise<{ -readonly [Index in keyof Starts]: Awaited<Starts[Index]> }> {
@@ -228,10 +235,10 @@ function watchEnd(server: RunningServer): () => boolean {
 async function launchNats(
   options: StackOptions,
   secrets: InstallationSecrets,
+  binary: string,
   held: HeldPort,
 ): Promise<NatsServer> {
   const { report, syncAlways = true } = options;
-  const { path: binary } = await findNatsServer({ report });
   const configText = renderNatsConfig({
     host: '127.0.0.1',
     port: -1,

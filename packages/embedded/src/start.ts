@@ -61,6 +61,10 @@ export async function start(options: StartOptions): Promise<void> {
   const signals = watchSignals();
   const redisUsers = path.join(dir, 'redis-users');
   await mkdir(redisUsers, { recursive: true, mode: 0o700 });
+  const warnings: string[] = [];
+  const warnOfExchange = ({ message }: Error): undefined => {
+    warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
+  };
   const stack = cleanup.use(
     await startStack({
       dir,
@@ -69,6 +73,7 @@ export async function start(options: StartOptions): Promise<void> {
       httpPort: options.httpPort,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
+      onExchangeFailed: options.exchangePort === undefined ? warnOfExchange : undefined,
       kubeconfigFile: options.kubeconfig,
       eventsMib: options.eventsMib,
       auditMib: options.auditMib,
@@ -94,7 +99,7 @@ export async function start(options: StartOptions): Promise<void> {
   // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
   // master's password.
   cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
-  const warnings = await warnOfUnready(stack);
+  warnings.push(...(await warnOfUnready(stack)));
   const asked = signals.untilStop();
   if (options.once) {
     for (const warning of warnings) report(warning);

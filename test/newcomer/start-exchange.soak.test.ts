@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { cliProgram } from '../support/bundles.ts';
+import { tempDir } from '../support/temp.ts';
+import { startAsUser } from './start-as-user.ts';
+
+test('an exchange that cannot start fails only a start that asked for it', async () => {
+  await using dir = await tempDir('start-exchange');
+  const data = path.join(dir.path, '.colonnade', 'data');
+  await mkdir(data, { recursive: true });
+  await writeFile(path.join(data, 'exchange'), 'not a folder');
+
+  const asked = spawnSync(process.execPath, [cliProgram(), 'start', '--empty', '--exchange', '0'], {
+    cwd: dir.path,
+    encoding: 'utf8',
+    timeout: 120_000,
+  });
+  assert.ok(asked.status !== 0 && asked.error === undefined, asked.stderr);
+
+  await using started = await startAsUser(cliProgram(), dir.path, ['--empty']);
+  assert.match(started.told, /^Warning: the exchange did not start.*exchange/mu);
+  await started.shell('colonnade master list');
+});
