@@ -71,7 +71,7 @@ export const OVERVIEW = [
         unverified += Number(page.unverified);
         if (page.complete_until !== undefined)
           session.out.note(
-            `warning: the audit log is behind, so requests after ${page.complete_until} are missing. Run "colonnade health".`,
+            `warning: the audit log is behind, so requests after ${page.complete_until} may be missing. Run "colonnade health".`,
           );
         return page;
       };

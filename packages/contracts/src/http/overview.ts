@@ -87,7 +87,7 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   operation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records are missing',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,

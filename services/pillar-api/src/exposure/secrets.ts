@@ -25,7 +25,7 @@ export function limitsOfAudit(page: { unverified: number; complete_until?: strin
   const { unverified, complete_until: reach } = page;
   return [
     ...(unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : []),
-    ...(reach === undefined ? [] : [`The audit log is behind, so requests after ${reach} are missing.`]),
+    ...(reach === undefined ? [] : [`The audit log is behind, so requests after ${reach} may be missing.`]),
   ];
 }
 

@@ -74,7 +74,7 @@ function warningsOf(
   const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
   return [
     ...(reach
-      ? row('behind', `is behind, so requests after ${formatExact(reach)} are missing`, 'colonnade health')
+      ? row('behind', `is behind, so requests after ${formatExact(reach)} may be missing`, 'colonnade health')
       : []),
     ...(unverified > 0 ? row(`unverified ${cursor}`, skipped, 'colonnade audit verify') : []),
   ];
