@@ -193,7 +193,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await follow('The rotation of common-tls is in progress');
     const nodes = tab.page.getByRole('table', { name: 'Nodes of common-tls' }).locator('tbody tr');
     await nodes.filter({ hasText: /Stopping|Starting/u }).waitFor();
-    assert.equal(await nodes.filter({ hasText: 'Unchanged so far' }).count(), 1);
+    assert.equal(await nodes.filter({ hasText: 'Pending' }).count(), 1);
     await settle(tab.page);
     assert.deepEqual(await findFlaws(tab.page), []);
     await rotator.kill();

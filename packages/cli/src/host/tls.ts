@@ -137,7 +137,7 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
 
 function nodesOf(nodes: TlsReport['nodes']): string {
   if (nodes.length === 0) return '-';
-  return `${nodes.filter(({ phase }) => phase === 'Done' || phase === 'Pending').length}/${nodes.length}`;
+  return `${nodes.filter(({ phase }) => phase === 'Done').length}/${nodes.length}`;
 }
 
 async function showOne(out: Output, one: TlsReport): Promise<void> {

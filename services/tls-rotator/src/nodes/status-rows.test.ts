@@ -17,3 +17,20 @@ test('work counts as started even in the same second that earlier work finished'
   });
   assert.deepEqual(begun, [true, false, true]);
 });
+
+test('a node stays done only while it runs with the bundle that is wanted now', () => {
+  const node = { name: 'one', address: '192.0.2.1' };
+  const facts: NodeFacts = {
+    ca: { hash: 'old', ageMs: 2000 },
+    keyHash: undefined,
+    manifest: { where: 'in-place', ageMs: 2000 },
+    processes: [{ id: 'first', ageMs: 1000 }],
+    armed: false,
+    journal: undefined,
+  };
+  const phaseFor = (target: string) => {
+    const look = { node, facts, ready: true, plan: { attempt: 'first', target } } as NodeInspection;
+    return createNodeStatusRows([{ ...node, phase: 'Done' }], [look]).rows()[0]?.phase;
+  };
+  assert.deepEqual(['old', 'new'].map(phaseFor), ['Done', 'Pending']);
+});

@@ -2,6 +2,7 @@ import { hashOnNode, type NodeFacts } from '../rules/node-facts.ts';
 import { isUnfinished } from '../rules/node-machine.ts';
 import { type NodePhase, type NodeStatus, nowInSeconds } from '../status.ts';
 import type { NodeInspection } from './look.ts';
+import { isDone } from './preview.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */
 export type NodeStatusRows = {
@@ -44,17 +45,17 @@ export function createNodeStatusRows(
   };
 }
 
-function firstRow(
-  before: readonly NodeStatus[],
-  { node, facts, fault, fingerprint }: NodeInspection,
-): NodeStatus {
+function firstRow(before: readonly NodeStatus[], look: NodeInspection): NodeStatus {
+  const { node, facts, fault, fingerprint } = look;
   const old: NodeStatus = before.find((row) => row.name === node.name && row.address === node.address) ?? {
     ...node,
     phase: 'Pending',
   };
   const { message, fingerprint: _fingerprint, ...kept } = old;
   if (facts === undefined) return { ...kept, phase: 'Unreachable', message: fault ?? '' };
-  const phase = kept.phase === 'Unreachable' ? 'Pending' : kept.phase;
+  // A node that finished an earlier rollout is not done while it waits for its turn in this one.
+  const isOutdated = kept.phase === 'Unreachable' || (kept.phase === 'Done' && !isDone(look));
+  const phase = isOutdated ? 'Pending' : kept.phase;
   const row = {
     ...kept,
     ...node,

@@ -33,7 +33,7 @@ export function describeRotation(rotation: TlsReport): Status {
   return { tone: 'busy', text: 'In progress' };
 }
 
-/** A node keeps the phase `Done` from its previous rollout until its turn comes in the current one. */
+/** Before 0.5.0, tls-rotator left a node `Done` from its previous rollout until its turn came in the current one. */
 export function describeNode(
   { conditions }: TlsReport,
   { phase, finished_at }: Pick<TlsReport['nodes'][number], 'phase' | 'finished_at'>,
