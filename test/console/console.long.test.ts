@@ -399,8 +399,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await tab.page.waitForURL(({ hash }) => hash === `#/${to}`);
     }
     assert.doesNotMatch(tab.addresses.join(), /logs\.example/u);
-    await tab.page.keyboard.type('gc');
-    await tab.page.waitForURL(/collections$/u);
+    for (const screen of ['system', 'health', 'collections']) {
+      await tab.page.keyboard.type(`g${screen[0]}`);
+      await tab.page.waitForURL(({ hash }) => hash === `#/${screen}`);
+    }
   });
 
   test('rules, directives and techniques are listed separately from keys, and link to their history', async () => {

@@ -21,7 +21,7 @@ import { Proposals } from '../screens/proposals/proposals.tsx';
 import { System } from '../screens/system/system.tsx';
 import { isView } from '../screens/system/views.ts';
 import { Tokens } from '../screens/tokens/tokens.tsx';
-import { offeredScreens } from './screens.ts';
+import { screensWithKeys } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
@@ -107,9 +107,9 @@ function useScreenKeys(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const wanted = lastKey.current === 'g' ? offeredScreens().find(({ id }) => id[0] === key) : undefined;
+    const wanted = lastKey.current === 'g' ? screensWithKeys().find((id) => id[0] === key) : undefined;
     lastKey.current = key;
-    if (wanted !== undefined) go(linkTo([wanted.id]));
+    if (wanted !== undefined) go(linkTo([wanted]));
     if (key === '/') {
       event.preventDefault();
       focusOn('main [type=search]');

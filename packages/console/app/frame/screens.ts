@@ -10,10 +10,12 @@ const SCREENS = [
   { id: 'tokens', title: 'Tokens', isOffered: () => may('token:read') },
 ] as const;
 
-/**
- * Returns the top bar's screens that the user's roles cover. Pressing `g` and the first letter of a screen's ID opens
- * it.
- */
+/** Returns the top bar's screens that the user's roles cover. */
 export function offeredScreens() {
   return SCREENS.filter((screen) => !('isOffered' in screen) || screen.isOffered());
+}
+
+/** Returns the IDs of the screens that open with `g` and their first letter. */
+export function screensWithKeys(): string[] {
+  return [...offeredScreens().map(({ id }) => id), ...(seesEstate() ? ['health'] : [])];
 }

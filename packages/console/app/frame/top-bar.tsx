@@ -8,7 +8,7 @@ import { focusOn } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { describeRoles } from '../parts/states.tsx';
-import { offeredScreens } from './screens.ts';
+import { offeredScreens, screensWithKeys } from './screens.ts';
 import { Search } from './search.tsx';
 
 const SHORTCUTS = {
@@ -63,7 +63,7 @@ function Account() {
           <span class="faint">{describeRoles()}.</span>
         </p>
         <ul>
-          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': offeredScreens().map(({ id }) => id[0]) }).map(
+          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': screensWithKeys().map((id) => id[0]) }).map(
             ([what, keys]) => (
               <li key={what}>
                 <span>{what}</span>
