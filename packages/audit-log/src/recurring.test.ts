@@ -31,4 +31,7 @@ test('only successful writes that programs repeat by themselves are recurring', 
   assert.ok(!recurs('system:node:a update secrets', CLUSTER));
   assert.ok(!recurs('admin patch nodes/status', CLUSTER));
   assert.ok(!recurs('system:anonymous create events', CLUSTER));
+  assert.ok(!recurs('system:anonymous update leases', CLUSTER));
+  assert.ok(!recurs('system:admin patch endpoints', CLUSTER));
+  assert.ok(!recurs('admin update secrets', { ...CLUSTER, 'colonnade/unchanged': 'true' }));
 });

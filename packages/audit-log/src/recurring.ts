@@ -12,6 +12,8 @@ const OF_WORKLOADS: ReadonlySet<string> = new Set([
 /** A cluster's own components write these continually. The same write by a person is worth seeing. */
 const OF_COMPONENTS =
   /^(leases|events|endpoints|endpointslices|tokenreviews|subjectaccessreviews|[a-z]+\/status)$/u;
+/** Despite their prefix, these users are not components. k3s and OpenShift call their administrator `system:admin`. */
+const PEOPLE: ReadonlySet<string> = new Set(['system:anonymous', 'system:admin']);
 
 /** Whether a successful write is one that programs repeat by themselves, such as the renewal of a lease. */
 export function isRecurring(event: ParsedEvent): boolean {
@@ -19,6 +21,6 @@ export function isRecurring(event: ParsedEvent): boolean {
   if (kind !== 'change' || verb.startsWith('delete')) return false;
   if (originOf(event).cluster === undefined) return isUnchanged(event) || OF_WORKLOADS.has(resource);
   // Leader election renews a lease under whatever name the program's kubeconfig has.
-  if (resource === 'leases' && verb === 'update') return true;
-  return user.startsWith('system:') && user !== 'system:anonymous' && OF_COMPONENTS.test(resource);
+  if (resource === 'leases' && verb === 'update') return user !== 'system:anonymous';
+  return user.startsWith('system:') && !PEOPLE.has(user) && OF_COMPONENTS.test(resource);
 }
