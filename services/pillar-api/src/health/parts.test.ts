@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeFlows } from '@colonnade/bus/judge-flows';
 import { type FlowName, unanswering } from '@colonnade/contracts';
+import type { Examination } from './examine.ts';
 import { partOf } from './part-of.ts';
 import { describeParts } from './parts.ts';
 
@@ -41,4 +42,23 @@ test('a failing flow is blamed on its subject if that is a part, and otherwise o
     ],
     ['audit-webhook', 'audit-log', 'audit-log', 'audit-sink', 'store', 'exchange', 'pillar-merger'],
   );
+});
+
+test('the audit webhook works only once it has accepted a record, which an older audit-sink does not report', () => {
+  const describe = (webhook_records: number | undefined) => {
+    const survey = {
+      services: [],
+      streams: [],
+      consumers: [{ stream: 'AUDIT', name: 'webhook', handledSeq: 9 }],
+      vitals: [{ service: 'audit-sink', host: 'a', webhook_records }],
+    };
+    const parts = describeParts({ findings: [], survey } as unknown as Examination);
+    const { state, note, count } = parts.find(({ name }) => name === 'audit-webhook') ?? assert.fail();
+    return [state, note ?? count];
+  };
+  assert.deepEqual([3, 0, undefined].map(describe), [
+    ['working', 3],
+    ['unknown', 'It has accepted no record since audit-sink started.'],
+    ['unknown', 'This version of audit-sink does not count its deliveries.'],
+  ]);
 });

@@ -73,7 +73,11 @@ function countOf(service: PartName, { services, vitals, consumers }: Survey): nu
     const readers = consumers.filter(({ name }) => name === (service === 'audit-sink' ? 'file' : service));
     return readers.length === 0 ? undefined : sum(readers.map(({ handledSeq }) => handledSeq));
   }
-  const counts = vitals.filter((one) => one.service === service).map(({ requests }) => requests);
+  return sumIfKnown(vitals.filter((one) => one.service === service).map(({ requests }) => requests));
+}
+
+/** Processes from before 0.5.0 report no counts. */
+function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined {
   return counts.every((one) => one !== undefined) ? sum(counts) : undefined;
 }
 
@@ -117,11 +121,12 @@ function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined)
   const sinks = survey.vitals.filter(({ service }) => service === 'audit-sink');
   if (sinks.length === 0) return unknown('Only audit-sink can see it, and it sent no report.');
   // The webhook's position proves nothing, because it also advances past the records that were skipped.
-  const count = backend === 'file' ? reader.handledSeq : sum(sinks.map((one) => one.webhook_records ?? 0));
+  const count = backend === 'file' ? reader.handledSeq : sumIfKnown(sinks.map((one) => one.webhook_records));
   const failures = sinks
     .flatMap(({ flows = [] }) => flows)
     .find(({ name, about }) => name === 'audit_backend' && about === backend)?.failures;
   if (failures) return { state: 'warning', note: `Last error: ${failures.error}`, count };
+  if (count === undefined) return unknown('This version of audit-sink does not count its deliveries.');
   return count > 0
     ? { state: 'working', count }
     : unknown('It has accepted no record since audit-sink started.');
