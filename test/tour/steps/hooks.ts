@@ -11,6 +11,7 @@ export const hooks: Step<Installation> = {
     narrator.say('A warning lets the deletion continue, but an error stops it.');
     await shell.run('colonnade minion delete salt-west bare.example --yes', 'Deleted minion bare.example');
     await shell.refuse('colonnade minion delete salt-east db-1.example --yes', 'db-1.example holds data');
+    await shell.run('colonnade minion get salt-east db-1.example', 'db-1.example');
     await shell.run(
       'colonnade hooks history --event node-pre-deletion',
       /deletion +warning +10-remind-dns.*bare\.example/u,
