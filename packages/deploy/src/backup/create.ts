@@ -1,11 +1,11 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { untilReady } from '../roll-out.ts';
 import { noteMissingHosts } from '../hosts/missing.ts';
 import { pause } from '../hosts/pause.ts';
 import { downloadFrom } from '../hosts/shell.ts';
 import { type Installation, instancesOf, reachable } from '../installation.ts';
+import { untilReady } from '../roll-out.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
 import { readMetrics } from '../servers/http.ts';
 import { listAllStreams, listRunningServices, noteBackup } from '../servers/nats.ts';
