@@ -108,6 +108,7 @@ test('an overdue signing key is rotated once, and a manual rotation overtakes it
   const { keyring, statesAfter } = await scheduleIdentityKey(dir.path);
   await statesAfter(2 * MONTH_MS);
   assert.deepEqual(await statesAfter(0), ['active', 'prepublished']);
+  assert.deepEqual(await statesAfter(10 * MINUTE_MS), ['active', 'prepublished']);
   await keyring.rotate();
   await assert.rejects(keyring.rotate(), { code: 'conflict' });
   assert.deepEqual(await statesAfter(MINUTE_MS), ['retired', 'retired', 'active']);
