@@ -1,6 +1,6 @@
 // Checks that read only what a change can affect must find exactly what a pass over the whole estate finds.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { decodeTree, zInventoryFacts } from '@colonnade/contracts';
 import {
   type EstateStore,
@@ -20,6 +20,7 @@ import {
   resolveScopes,
   ruleHolds,
 } from '@colonnade/merge';
+import { fromPlain } from '@colonnade/value';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import type { CoverageOf } from '../src/effects/coverage.ts';
@@ -27,10 +28,12 @@ import { findEffects } from '../src/effects/effects.ts';
 import { readChange } from '../src/effects/read-change.ts';
 import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
 import { pickSnapshot } from '../src/estate/read-snapshot.ts';
+import { draftSchema } from '../src/estate/schema-form.ts';
 import { watchReferences } from '../src/health/broken-references.ts';
 import { readRule } from '../src/minions/membership/rule.ts';
 import { findGains } from '../src/pipeline/checks/recipes.ts';
 import { completeMemberships } from '../src/pipeline/memberships.ts';
+import { createSchemas } from '../src/schemas/schemas.ts';
 import {
   create,
   findFacts,
@@ -49,6 +52,9 @@ const PARENTS = { eu: undefined, web: 'eu', shop: 'web', db: undefined, lab: 'db
 const COLLECTIONS = Object.keys(PARENTS);
 const MINIONS = [...'abcdefghij'].map((letter) => `${letter}.example`);
 const EVERYTHING = { after: undefined, limit: 100 };
+
+const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
+after(() => schemas[Symbol.asyncDispose]());
 
 const name = fc.constantFrom('x', 'y', 'z');
 const minion = fc.constantFrom(...MINIONS);
@@ -79,6 +85,7 @@ const write = fc.record({
       fc.constantFrom(null, { x: 'deep' }, { '*': { default: 'deep' } }),
     ),
   ),
+  movesTo: fc.option(collection, { freq: 2 }),
 });
 const rule = fc.oneof(
   fc.constant(undefined),
@@ -93,6 +100,10 @@ const other = fc.oneof(
   fc
     .tuple(fc.constantFrom('db', 'lab'), rule)
     .map(([id, text]): Mutation => ({ kind: 'collection.rule', id, rule: text, expect: undefined })),
+  fc.tuple(collection, name, fc.constantFrom('k', 'l')).map(([collectionId, of, key]): Mutation => {
+    const record = draftSchema({ collectionId, name: of }, { schema: fromPlain({ required: [key] }) });
+    return { kind: 'schema.put', expect: undefined, record };
+  }),
   fc.oneof(
     fc.constantFrom(undefined, 'eu', 'web').map((parent) => place('shop', parent)),
     fc.constantFrom(listEnvs([]), listEnvs(['dev'])),
@@ -117,13 +128,22 @@ async function mutationsOf(store: EstateStore, [writes, one]: Step): Promise<Mut
   if (one?.kind === 'minion.put' || one?.kind === 'inventory.put') {
     const stored = await store[one.kind === 'minion.put' ? 'getMinion' : 'getInventory']('m', one.record.id);
     mutations.push({ ...one, expect: stored === undefined ? 'absent' : undefined });
+  } else if (one?.kind === 'schema.put') {
+    mutations.push({ ...one, expect: (await store.getSchema(one.record.id))?.tick ?? 'absent' });
   } else if (one !== null) mutations.push(one);
-  for (const { scope, pillar } of writes) {
+  const find = ({ tgtType, tgtId, pillarenv }: ReturnType<typeof targetOf>, wanted: string) =>
+    store.findPillar(tgtType, tgtId, wanted, pillarenv);
+  for (const { scope, pillar, movesTo } of writes) {
     if (MINIONS.includes(scope) && !(await exists(scope))) continue;
     const made = create(scope, pillar[0], pillar[1]);
-    const { tgtType, tgtId, pillarenv, value, isSecret } = made.record;
-    const { pid } = (await store.findPillar(tgtType, tgtId, pillar[0], pillarenv)) ?? {};
+    const { value, isSecret } = made.record;
+    const { pid, tick = 0 } = (await find(targetOf(scope), pillar[0])) ?? {};
+    const to = { ...targetOf(movesTo ?? scope), name: pillar[0] };
+    // A second write could take the same place.
+    const mayMove = pillar[1] !== null && writes.length === 1 && (await find(to, to.name)) === undefined;
     if (pid === undefined) mutations.push(...(pillar[1] === null ? [] : [made]));
+    else if (mayMove)
+      mutations.push({ kind: 'pillar.move', pid, expectTick: tick, place: to, value, isSecret });
     else if (pillar[1] === null) mutations.push({ kind: 'pillar.delete', pid, expectTick: undefined });
     else mutations.push({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret });
   }
@@ -134,6 +154,7 @@ async function describeEffects(store: EstateStore, references: ReferenceCache, m
   let coverageOf: CoverageOf | undefined;
   const warnings: string[] = [];
   const effects = await findEffects(store, references, mutations, {
+    schemas,
     suspectsAll: true,
     onWarnings: (found) => warnings.push(...found.map(({ detail }) => detail)),
     onCoverage(found) {
@@ -142,9 +163,15 @@ async function describeEffects(store: EstateStore, references: ReferenceCache, m
   });
   const textsOf = (rows: readonly { minions: string[] }[], more = (_row: never) => ({})) =>
     rows.map((row) => show({ ...row, minions: row.minions.toSorted(), ...more(row as never) })).sort();
-  const { affected, changes, broken } = effects;
+  const { affected, changes, broken, misfits = [] } = effects;
   return {
-    found: { affected, changes: textsOf(changes), broken: textsOf(broken), warnings: warnings.sort() },
+    found: {
+      affected,
+      changes: textsOf(changes),
+      broken: textsOf(broken),
+      misfits: textsOf(misfits),
+      warnings: warnings.sort(),
+    },
     coverage: coverageOf && textsOf(changes, coverageOf),
   };
 }
@@ -249,6 +276,8 @@ test('the narrow checks find exactly what the full ones do, while another proces
     assert.equal(Number(/\d+/u.exec(findings[0]?.problem?.title ?? '') ?? 0), broken);
 
     seen.add(broken > 0 ? 'broken' : 'healthy');
+    if (narrow.found.misfits.length > 0) seen.add('misfits');
+    if (mutations.some(({ kind }) => kind === 'pillar.move')) seen.add('moved');
     if (gains.length > 0) seen.add('recipes');
     if (completed.ruled.mutations.length > 0) seen.add('ruled');
     if (narrow.coverage?.some((row) => row.includes('"collections"'))) seen.add('covered');
@@ -258,6 +287,8 @@ test('the narrow checks find exactly what the full ones do, while another proces
     'covered',
     'healthy',
     'held',
+    'misfits',
+    'moved',
     'not held',
     'recipes',
     'ruled',
@@ -279,7 +310,7 @@ function countRows<T extends object>(source: T, tally: { rows: number; known: We
   }
   return new Proxy(source, {
     get(real, key) {
-      const member = Reflect.get(real, key);
+      const member: unknown = Reflect.get(real, key);
       if (typeof member !== 'function') return member;
       return (...args: unknown[]) =>
         key === 'pages' ? countPages(member(...args)) : member(...args).then(count);
