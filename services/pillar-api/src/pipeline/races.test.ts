@@ -222,6 +222,24 @@ test('an import that changes a rule recomputes its members if one of them has ch
   assert.deepEqual([member?.byRule, member?.tick], [['web'], clock.tick]);
 });
 
+test('a new rule also matches the minions that registered or reported while it was checked', async () => {
+  await using estate = await openEstate();
+  const report = (id: string) =>
+    through('inventory', {
+      kind: 'inventory.put',
+      expect: 'absent',
+      record: { master: 'm', id, facts: fromPlain({ os: { name: 'Debian' } }) },
+    });
+  const rule = JSON.stringify({ field: 'os.name', op: 'eq', value: 'Debian' });
+  const change = through('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
+  const previewed = await estate.preview(change);
+  for (const rival of [report('a'), report('c'), putMinion('automatic', 'c', [], 'absent')])
+    await estate.submit(rival);
+  await estate.submit({ ...change, previewed });
+  const members = await estate.store.pickMinionKeys({ collections: ['web'] });
+  assert.deepEqual(members.toSorted(), ['m/a', 'm/c']);
+});
+
 test('an apply announces rule-based members before deleted collections and pillars', async (t) => {
   await using estate = await openEstate();
   const applyImport = t.mock.method(real, 'applyImport');
