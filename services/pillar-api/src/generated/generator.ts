@@ -3,7 +3,6 @@ import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
 import { backoffMs } from '@colonnade/service-kit/backoff';
 import type { Round } from '@colonnade/service-kit/jobs';
 import { markersIn, recipeOf } from '@colonnade/value/outline';
-import { writtenPidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
 import { keyOf, type MinionKey, withAllBelow } from '../minions/reach.ts';
 import { findAllSlots, findSlotsOf } from './find.ts';
@@ -54,9 +53,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
   };
 
   const askFor = (mutation: Mutation): void => {
-    const pid = /^pillar\.(?:create|update|delete)$/u.test(mutation.kind)
-      ? writtenPidOf(mutation)
-      : undefined;
+    const pid = pidWithinScope(mutation);
     // Only a full pass can tell the health check that a failure is over.
     if (pid === undefined || !last?.hasRecipes || last.isUnfinished) askAt(0);
     else pids.add(pid);
@@ -134,6 +131,12 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     },
     lastPass: () => last,
   };
+}
+
+/** Returns the pillar of a mutation that touches only one scope. A move or a restore may touch two. */
+function pidWithinScope(mutation: Mutation): string | undefined {
+  if (mutation.kind === 'pillar.create') return mutation.record.pid;
+  return mutation.kind === 'pillar.update' || mutation.kind === 'pillar.delete' ? mutation.pid : undefined;
 }
 
 /** Returns the minions that have a pillar's scope, even if it is deleted, or undefined if any minion may. */
