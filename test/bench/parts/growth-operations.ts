@@ -10,7 +10,7 @@ import { MASTER, type Shape, settingsOf } from './growing-estate.ts';
 
 export type Operation = {
   what: string;
-  /** What the job must read more of in a larger estate, if anything. */
+  /** The records that the job must read more of in a larger estate, if any. */
   needs?: string;
   /** Runs before each `run`, and is not measured. */
   prepare?(): Promise<unknown>;

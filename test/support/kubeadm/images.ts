@@ -41,7 +41,7 @@ cp "$SERVERS/kube-apiserver" servers/usr/libexec
 printf '%s\\n' "$API_SERVER" >servers/usr/local/bin/kube-apiserver
 chmod +x servers/usr/local/bin/kube-apiserver`;
 
-/** Writes the images into a new folder, in the OCI layout. BusyBox stands in for the Dockerfile's Debian base. */
+/** Writes the images into a new folder, in the OCI layout. BusyBox replaces the Dockerfile's Debian base. */
 export async function buildImages(dir: string, { debian, servers }: Programs): Promise<void> {
   await using work = await tempDir('layers');
   await using colonnade = await buildImage();

@@ -6,7 +6,7 @@ export const pillars: Step<Installation> = {
   title: 'Pillars and tasks (pillar-api, pillar-merger)',
   async run({ narrator, shell }) {
     narrator.say(
-      "A Salt master asks for a minion's pillar over Redis, and pillar-merger combines its values and decrypts its secrets. ask-pillar stands in for the master here; the tutorial connects a real one.",
+      "A Salt master asks for a minion's pillar over Redis, and pillar-merger combines its values and decrypts its secrets. ask-pillar plays the master here; the tutorial connects a real one.",
     );
     const own = ['"password":"sample-shop-db-password"', '"port":2222'];
     await shell.run('ask-pillar shop-1.example', ...own);
