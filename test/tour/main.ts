@@ -84,6 +84,11 @@ async function keepOpen(
   narrator.output(consoleLink);
   narrator.say('To run commands like the ones above, start with this in another terminal:');
   narrator.command(`. ${envFile}`);
+  narrator.say(
+    "The Exchange is red on the console's System screen, because step 2 left a dead letter on purpose. To clear it, redeliver the event and receive it:",
+  );
+  narrator.command('colonnade events replay billing');
+  narrator.command('colonnade events receive --key-file billing/key');
   narrator.say('Ctrl-C stops everything and deletes the folder.');
   await Promise.race([interrupted, colonnade.exited]);
   if (!signal.aborted) throw new Error('"colonnade start" ended unexpectedly');

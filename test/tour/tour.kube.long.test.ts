@@ -83,12 +83,21 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
 
   const page = await fetch(capture(output, /^ {2}(http:\S+\?code=\w+)$/mu));
   assert.match(await page.text(), /<title>Colonnade/u);
-  const printed = [/\$ (\. \/\S+tour\.env)/u, /\$ (node publish-event.*42.*)/u, /\$ (node receive-event.*)/u];
+  const printed = [
+    /\$ (\. \/\S+tour\.env)/u,
+    /\$ (node publish-event.*42.*)/u,
+    /\$ (node receive-event.*)/u,
+    /\$ (colonnade events replay.*)/u,
+    /\$ (colonnade events receive.*)/u,
+    /\$ (colonnade events dead.*)/u,
+  ];
   const script = printed.map((pattern) => capture(output, pattern)).join('\n');
   const { stdout } = await promisify(execFile)('/bin/sh', ['-ec', script], {
     env: { PATH: process.env.PATH },
   });
   assert.match(stdout, /^published (\S+)\nreceived \1: /u);
+  assert.match(stdout, /"type":"order\.placed","data":\{\}/u, 'the dead letter is redelivered');
+  assert.doesNotMatch(stdout, /not acknowledged/u, 'no dead letter remains');
 
   assert.match((await tour.processes()).join('\n'), /tls-rotator/u);
   tour.pressCtrlC();

@@ -59,6 +59,8 @@ test('suggests a correction for a mistyped command or option', async () => {
     ['pillar undoo motd --base', /"colonnade pillar" has no command "undoo"; did you mean "undo"\?/u],
     ['pillar --base', /unknown option '--base'/u],
     ['pillar list --colection shop', /Did you mean --collection\?/u],
+    ['events receive --keyfile key', /unknown option '--keyfile'\s+\(Did you mean --key-file\?\)/u],
+    ['events receive', /required option '--key-file <FILE>' not specified/u],
   ] as const) {
     assert.match(String((await run(line.split(' '))).thrown), hint);
   }

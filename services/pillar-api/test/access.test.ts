@@ -199,6 +199,18 @@ describe('access control', () => {
     assert.equal((await createApiClient(world.api.url, token).send('GET', '/masters')).status, 200);
   });
 
+  test('a key or one-time token that is sent instead of a token is refused with its own next step', async () => {
+    for (const [prefix, advice] of [
+      ['colk', /Exchange it for a token with POST \/identity\/token, and send that token/u],
+      ['cole', /valid only for POST \/identity\/enrol$/u],
+    ] as const) {
+      const client = createApiClient(world.api.url, `${prefix}_${'1'.repeat(16)}_${'a'.repeat(43)}`);
+      const answer = await sendPlain(client, 'POST', '/events', { id: '1', type: 'order.placed' });
+      assertProblem(answer, 401, 'unauthorized');
+      assert.match(String(plain(answer).detail), advice);
+    }
+  });
+
   test('a token is shown once, is listed without its secret, and stops working as soon as it is deleted', async () => {
     const { id, token } = await world.tokenOf(['secret-reader'], 'ann');
     const secret = plain(

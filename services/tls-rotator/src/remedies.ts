@@ -33,6 +33,7 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
   const store = (ref: { name: string; key: string } | undefined) =>
     `kubectl -n ${namespace} create secret generic ${ref?.name} --from-file=${ref?.key}=FILE --dry-run=client -o yaml | kubectl replace -f -`;
   const create = `kubectl -n ${source?.namespace} create secret generic ${source?.name} --type=kubernetes.io/tls --from-file=tls.crt --from-file=tls.key --from-file=${oidc?.caKey ?? 'ca.crt'}`;
+  const replace = `${create} --dry-run=client -o yaml | kubectl replace -f -`;
   switch (reason) {
     case 'SourceMissing':
       return `Create it: ${create}`;
@@ -40,10 +41,12 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'SourceInvalid':
     case 'SourceNotYetValid':
     case 'ExpiresSoon':
-    case 'ChainIncomplete':
     case 'ChainMalformed':
     case 'CABundleExpired':
-      return `Have its issuer renew the source, or replace it: ${create} --dry-run=client -o yaml | kubectl replace -f -`;
+      return `Have its issuer renew the source, or replace it: ${replace}`;
+    case 'ChainIncomplete':
+      // The cause already says which file to change.
+      return `Then update the source: ${replace}`;
     case 'SourceForbidden':
     case 'NotPermitted':
       return `Add the name: kubectl edit clusterrole colonnade-tls-rotator && ${retry}`;

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeWait } from './confirmation.ts';
+import { withRemedy } from './remedies.ts';
 import type { Fault } from './rules/certificates.ts';
 import type { SyncResult } from './secrets/sync.ts';
 import type { Source } from './source.ts';
+import type { IngressTls } from './spec.ts';
 import { judge, type PassResult } from './verdicts.ts';
 
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
@@ -37,6 +39,16 @@ test('a source that only some clients or controllers accept is Ready, and Degrad
     assert.deepEqual([Ready.status, Degraded.reason], ['True', reason]);
     assert.equal(Degraded.status, reason === 'AsExpected' ? 'False' : 'True');
   }
+});
+
+test('the remedy for an incomplete chain is to store the corrected files, not to renew', () => {
+  const { verdicts } = judge({}, draftOf([{ check: 'chain', reason: 'append it' }], []));
+  const spec = { sourceSecretRef: { namespace: 'ingress', name: 'tls' } };
+  const ingress = { metadata: { name: 'common' }, spec } as unknown as IngressTls;
+  assert.match(
+    withRemedy(verdicts, ingress, 'colonnade').Degraded.message ?? '',
+    /^append it\. Then update the source: kubectl -n ingress create secret .* kubectl replace -f -$/u,
+  );
 });
 
 test('targets are counted for the current source', () => {

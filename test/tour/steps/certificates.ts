@@ -6,24 +6,29 @@ import type { Installation } from '../installation.ts';
 import { MissingProgram, type Step } from '../run-steps.ts';
 
 const NAMESPACES = ['shop', 'billing'];
-const STORE = `kubectl -n dapp-ingress create secret tls ingress-tls --cert tls.crt --key tls.key \\
+const STORE = `kubectl -n dapp-ingress create secret generic ingress-tls --type kubernetes.io/tls \\
+    --from-file tls.crt --from-file tls.key --from-file ca.crt \\
     --dry-run=client -o yaml | kubectl apply -f -`;
 const INGRESS_TLS = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses/common-tls';
 
-type Status = { conditions: { type: string; status: string }[]; source: { fingerprint: string } };
+type Condition = { type: string; status: string; reason: string };
+type Status = { conditions: Condition[]; source: { fingerprint: string } };
 
 export const certificates: Step<Installation> = {
   title: 'Certificate rotation in Kubernetes (tls-rotator)',
   async run({ narrator, shell, cluster, dir }) {
     if (cluster instanceof MissingProgram) throw cluster;
+    const readStatus = async (): Promise<Status> => {
+      const { value } = await cluster.call('GET', INGRESS_TLS);
+      return (toPlain(value) as { status: Status }).status;
+    };
     /** @returns the new certificate's serial number, once tls-rotator reports that it is everywhere */
     const issue = async (): Promise<string> => {
       await shell.run('./issue-certificate.sh');
       await shell.run(STORE);
       const { serialNumber, fingerprint256 } = new X509Certificate(await readFile(path.join(dir, 'tls.crt')));
       await shell.until('tls-rotator to copy the certificate', async () => {
-        const { value } = await cluster.call('GET', INGRESS_TLS);
-        const { conditions, source } = (toPlain(value) as { status: Status }).status;
+        const { conditions, source } = await readStatus();
         const isReady = conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
         return isReady && source.fingerprint === fingerprint256.replaceAll(':', '').toLowerCase();
       });
@@ -45,5 +50,7 @@ export const certificates: Step<Installation> = {
     const renewed = await issue();
     for (const namespace of NAMESPACES) await showCopy(namespace, renewed);
     await shell.run('colonnade tls status', /^common-tls +True/mu);
+    const degraded = (await readStatus()).conditions.find(({ type }) => type === 'Degraded');
+    if (degraded?.status !== 'False') throw new Error(`common-tls is Degraded: ${degraded?.reason}`);
   },
 };

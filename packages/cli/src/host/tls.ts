@@ -133,6 +133,12 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
     },
   ]);
   await table.add(items);
+  // The columns describe only `Ready`, which can be true while some clients reject the certificate.
+  for (const { name, conditions } of items) {
+    const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
+    if (degraded !== undefined)
+      out.note(`warning: ${name} is Degraded (${degraded.reason}): ${degraded.message}`);
+  }
 }
 
 function nodesOf(nodes: TlsReport['nodes']): string {

@@ -171,10 +171,11 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
   for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS)) made.addOption(asOption(name, spec));
   made.addHelpText('after', `\n${examplesText(command)}`);
   made.action((...all: unknown[]) => {
-    refuseExtra(command, made.args);
     const options = made.opts() as Record<string, unknown>;
     const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, all[i]]));
     const read = (name: string) => options[asOption(name, { help: '' }).attributeName()];
+    refuseMissing(command, read);
+    refuseExtra(command, made.args);
     if (read('json') && read('csv')) throw usageError('use either --json or --csv, not both');
     const values = Object.entries(command.options).map(([name, spec]) => {
       return [name, read(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
@@ -190,6 +191,16 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
       },
     });
   });
+}
+
+/**
+ * Commander's own check runs before it looks for unknown options, so it would hide a misspelled one.
+ * @throws ColonnadeError `misconfigured` if a required option is missing
+ */
+function refuseMissing({ options }: Command, read: (name: string) => unknown): void {
+  for (const [name, spec] of Object.entries(options))
+    if (spec.required && read(name) === undefined)
+      throw usageError(`required option '${asOption(name, spec).flags}' not specified`);
 }
 
 /** @throws ColonnadeError `misconfigured` if there are too many arguments */
@@ -223,7 +234,6 @@ function asOption(name: string, spec: OptionSpec): Option {
   // Otherwise Commander would treat --no-values as the negation of a flag that is on by default.
   option.negate = false;
   if (spec.choices !== undefined) option.choices([...spec.choices]);
-  if (spec.required) option.makeOptionMandatory();
   if (spec.repeat) {
     const allowed = spec.choices;
     option.argParser((text: string, before: readonly string[] | undefined) => {

@@ -7,6 +7,7 @@ import {
   type Call,
   ColonnadeError,
   type ErrorCode,
+  HOST_KEY,
   LIMITS,
   type OperationScope,
   type Permission,
@@ -246,10 +247,13 @@ function authorise(request: FastifyRequest): void {
   if (permission === 'anonymous') return;
   if (request.denial !== undefined) throw request.denial;
   if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
-  if (request.principal.workload?.kind === 'enrolment' && permission !== 'identity:enrol')
+  const { workload } = request.principal;
+  if (workload?.kind === 'enrolment' && permission !== 'identity:enrol')
     throw new ColonnadeError(
       'unauthorized',
-      'a one-time token is valid only for POST /identity/enrol, and a host key only for POST /identity/token',
+      HOST_KEY.test(workload.token)
+        ? 'this is the key of a service or host. Exchange it for a token with POST /identity/token, and send that token with each request'
+        : 'a one-time token is valid only for POST /identity/enrol',
     );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');

@@ -40,7 +40,7 @@ export async function checkServiceEvent(
     throw new EventRefusal(
       'type_refused',
       'forbidden',
-      `type: the service may not publish it. ${nameTypes(service)}. ${how}`,
+      `type: "${attributes.type}" is not declared, so the service may not publish it. ${nameTypes(service)}. ${how}`,
       'type',
     );
   }

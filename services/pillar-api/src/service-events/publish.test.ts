@@ -1,0 +1,14 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServiceRecord } from '@colonnade/estate-store';
+import { checkServiceEvent, type Incoming } from './publish.ts';
+
+test('the refusal of an undeclared type names it, and the types that are declared', async () => {
+  const service = { id: 'shop', types: [{ type: 'order.placed' }] } as unknown as ServiceRecord;
+  const incoming = { event: { id: '1', type: 'order.created' }, dataJson: 'null' } as Incoming;
+  await assert.rejects(checkServiceEvent({ faultsOf: () => assert.fail() }, 'shop', service, incoming), {
+    code: 'forbidden',
+    reason: 'event_type_refused',
+    message: /^type: "order\.created" is not declared, .* Its types: order\.placed\. /u,
+  });
+});
