@@ -42,7 +42,7 @@ export function renderCapacity({ machine, figures }: Results): string {
     ),
     `The simulation compared with real storms of ${number(STORM.minions)} minions, on ${machine.cpu}, at commit ${machine.commit}:`,
     table(
-      ['storm', 'simulated', 'measured'],
+      ['storm', 'real time divided by simulated time'],
       compareWithStorms(find, Number.parseInt(machine.cpu ?? '', 10)),
     ),
   ].join('\n\n');
@@ -91,6 +91,6 @@ function compareWithStorms(find: Find, cores: number): string[][] {
       stages: stagesOf(find(costs), { 'pillar-merger': mergers }),
       machine: { cores, ms: find(costs).ours.median / 1000 },
     });
-    return [name, `${number(seconds)} s`, `${number(find(time).ours.median)} s`];
+    return [name, `${number(find(time).ours.median / seconds)} ×`];
   });
 }
