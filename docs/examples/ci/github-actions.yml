@@ -1,6 +1,7 @@
 # .github/workflows/estate.yml: plans each pull request, and applies main.
 # Protect main and require a review first, because whoever can push to it can apply.
 # Use self-hosted runners only with a private repository, because a pull request can rewrite this file.
+# In a public repository, add --no-values to plan and apply, or the comment and the logs publish plain values.
 on:
   pull_request:
   push:

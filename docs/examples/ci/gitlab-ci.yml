@@ -1,4 +1,5 @@
 # .gitlab-ci.yml: plans each merge request, and applies the default branch.
+# In a public project, add --no-values to plan and apply, or the logs and plan.md publish plain values.
 variables:
   ESTATE_URL: https://pillars.example
   GIT_DEPTH: "0"
