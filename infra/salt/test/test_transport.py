@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import ssl
 import subprocess
+import tempfile
 import threading
 import unittest
 from unittest import mock
@@ -36,7 +37,9 @@ def make_certificates(folder):
 class Transport(ModuleCase):
     def serve(self, server):
         self.addCleanup(server.stop)
-        server.start()
+        return self.answer_on(server.start())
+
+    def answer_on(self, server):
         merger = FakeMerger(server.connection(), MASTER, lambda request, entry: {"role": "web"})
         self.addCleanup(merger.__exit__)
         merger.__enter__()
@@ -86,29 +89,54 @@ class Transport(ModuleCase):
         self.assertEqual(self.compile(port=None, unix_socket=path)["role"], "web")
         self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=None, unix_socket=self.file("none.sock"))
 
-    def test_sentinel_names_the_master_of_the_moment(self):
-        server = self.serve(RedisServer(self.folder))
-        sentinel = free_port()
-        config = pathlib.Path(self.folder, "sentinel.conf")
+    def start_sentinel(self, primary):
+        port = free_port()
+        config = pathlib.Path(self.folder, f"sentinel-{port}.conf")
         config.write_text(
-            f"port {sentinel}\nbind 127.0.0.1\nsentinel monitor bridge 127.0.0.1 {server.port} 1\ndir {self.folder}\n"
+            f"port {port}\nbind 127.0.0.1\nsentinel monitor bridge 127.0.0.1 {primary.port} 1\ndir {self.folder}\n"
         )
         quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         process = subprocess.Popen([REDIS_SERVER, str(config), "--sentinel"], **quiet)
         self.addCleanup(process.wait, 10)
         self.addCleanup(process.terminate)
-        wait_for(lambda: _knows_master(sentinel), "the sentinel")
+        wait_for(lambda: _ask_sentinel(port, "GET-MASTER-ADDR-BY-NAME"), "the sentinel")
+        return port
+
+    def test_sentinel_names_the_master_of_the_moment(self):
+        sentinel = self.start_sentinel(self.serve(RedisServer(self.folder)))
         dead = free_port()
         hosts = [f"127.0.0.1:{dead}", f"127.0.0.1:{sentinel}"]
         changes = {"port": None, "sentinel": {"hosts": hosts, "service": "bridge"}}
         self.assertEqual(self.compile(**changes)["role"], "web")
         self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=None, sentinel={"hosts": hosts, "service": "other"})
 
+    def test_the_sentinel_that_leads_a_failover_is_passed_over(self):
+        def start(*arguments):
+            server = RedisServer(tempfile.mkdtemp(dir=self.folder), *arguments)
+            self.addCleanup(server.stop)
+            return server.start()
 
-def _knows_master(port):
+        old = start("--repl-diskless-sync-delay", "0")
+        follow = ("--replicaof", "127.0.0.1", str(old.port))
+        # The failover lasts until every replica follows the new primary, which the stubborn one never will.
+        new, stubborn = start(*follow), start(*follow, "--replica-priority", "0")
+        with stubborn.admin() as client:
+            client.execute_command("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
+        with old.admin() as client:
+            wait_for(lambda: len(client.execute_command("ROLE")[2]) == 2, "both replicas", 60)
+        leader, other = self.start_sentinel(old), self.start_sentinel(old)
+        wait_for(lambda: _ask_sentinel(leader, "FAILOVER"), "a failover", 60)
+        wait_for(lambda: int(_ask_sentinel(other, "GET-MASTER-ADDR-BY-NAME")[1]) == new.port, "the promotion", 60)
+        old.stop()
+        self.answer_on(new)
+        hosts = [f"127.0.0.1:{leader}", f"127.0.0.1:{other}"]
+        self.assertEqual(self.compile(port=None, sentinel={"hosts": hosts, "service": "bridge"})["role"], "web")
+
+
+def _ask_sentinel(port, command):
     try:
         with redis.Redis(port=port) as client:
-            return client.execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "bridge")
+            return client.execute_command("SENTINEL", command, "bridge")
     except redis.exceptions.RedisError:
         return None
 

@@ -91,7 +91,13 @@ def _make_sentinel_pool(redis, conf, common, server):
     ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
     if conf["tls"] is not None and options.get("tls", True):
         ask.update(ssl=True, **_tls_arguments(conf["tls"]))
-    sentinel = redis.sentinel.Sentinel([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
+
+    class Sentinels(redis.sentinel.Sentinel):
+        def check_master_state(self, state, service_name):
+            # The Sentinel that leads a failover lists the old primary until every replica follows the new one.
+            return "failover_in_progress" not in state["flags"] and super().check_master_state(state, service_name)
+
+    sentinel = Sentinels([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
     managed = redis.sentinel.SentinelManagedConnection
     secure = redis.sentinel.SentinelManagedSSLConnection
     return redis.sentinel.SentinelConnectionPool(
