@@ -2,10 +2,19 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
+import { connectExchange, type Publication, renderExchangeAccounts } from '@colonnade/bus';
 import { connect } from '@nats-io/transport-node';
 import { natsForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
+
+const SHOP = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false };
+const ACCEPTING = {
+  replicas: 1,
+  attemptsS: [60, 60],
+  logger: { info() {}, warn() {}, error() {} },
+  admit: async (service: string) => ({ service, enrolment: 'host' }),
+  take: ({ accept }: Publication) => accept({ seq: 1, duplicate: false }),
+};
 
 /** Forwards connections to a server. After `cut`, it discards all data and closes nothing. */
 async function startLink(url: string) {
@@ -35,25 +44,13 @@ async function startLink(url: string) {
 test('a silent pillar-api loses its share of logins and publications, and a silent subscriber stays connected', async () => {
   const key = crypto.randomUUID();
   await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
-  const connectApi = (servers: string) =>
-    connectExchange({
-      servers,
-      key,
-      replicas: 1,
-      attemptsS: [60, 60],
-      logger: { info() {}, warn() {}, error() {} },
-      admit: async (service) => ({ service, enrolment: 'host' }),
-      take: ({ accept }) => accept({ seq: 1, duplicate: false }),
-    });
+  const connectApi = (servers: string) => connectExchange({ ...ACCEPTING, servers, key });
   using link = await startLink(nats.url);
   await using survivor = await connectApi(nats.url);
   await using lost = await connectApi(link.url);
   await using owned = new AsyncDisposableStack();
   const logIn = async (servers: string) =>
-    owned.adopt(
-      await connect({ servers, user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false }),
-      (one) => one.close(),
-    );
+    owned.adopt(await connect({ ...SHOP, servers }), (one) => one.close());
   await logIn(link.url);
   // A ping is a round trip, so the heartbeats have arrived by the time it returns.
   const beat = async (times: number, ...apis: (typeof survivor)[]) => {
@@ -78,4 +75,43 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
     await client.request('colonnade.publish.v1.shop', '{}', { timeout: 10_000 });
   }
   assert.equal(link.closedByServer(), 2);
+});
+
+test('a pillar-api that stands down takes no logins or publications until it returns', async () => {
+  const key = crypto.randomUUID();
+  await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
+  let [standsDown, change, taken] = [false, new AbortController(), { logins: 0, events: 0 }];
+  await using _other = await connectExchange({ ...ACCEPTING, servers: nats.url, key });
+  await using api = await connectExchange({
+    ...ACCEPTING,
+    servers: nats.url,
+    key,
+    fitness: { standsDown: () => standsDown, nextChange: () => change.signal },
+    async admit(service) {
+      taken.logins += 1;
+      return await ACCEPTING.admit(service);
+    },
+    take(publication) {
+      taken.events += 1;
+      ACCEPTING.take(publication);
+    },
+  });
+  async function toggle(): Promise<void> {
+    const ended = change;
+    [standsDown, change, taken] = [!standsDown, new AbortController(), { logins: 0, events: 0 }];
+    ended.abort();
+    await api.ping();
+  }
+  async function publish(): Promise<void> {
+    const client = await connect({ ...SHOP, servers: nats.url });
+    await client
+      .request('colonnade.publish.v1.shop', '{}', { timeout: 10_000 })
+      .finally(() => client.close());
+  }
+
+  await toggle();
+  for (let i = 0; i < 20; i++) await publish();
+  assert.deepEqual(taken, { logins: 0, events: 0 });
+  await toggle();
+  await waitFor('its share of both', () => publish().then(() => taken.logins > 0 && taken.events > 0));
 });

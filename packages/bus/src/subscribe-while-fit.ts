@@ -2,6 +2,7 @@ import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { Subscription } from '@nats-io/transport-node';
 
 type Joined = Pick<Subscription, 'closed' | 'drain'>;
+export type Standing = Pick<Fitness, 'standsDown' | 'nextChange'>;
 
 /**
  * Leaves a queue group for as long as the process stands down. Draining lets it answer the requests that are already on
@@ -9,9 +10,10 @@ type Joined = Pick<Subscription, 'closed' | 'drain'>;
  */
 export function subscribeWhileFit(
   subscribe: () => Joined,
-  fitness: Pick<Fitness, 'standsDown' | 'nextChange'>,
+  fitness: Standing | undefined,
   isOpen: () => boolean,
 ): Joined {
+  if (fitness === undefined) return subscribe();
   const ended = Promise.withResolvers<void>();
   let current: Joined | undefined;
   let leaving: Promise<unknown> = Promise.resolve();

@@ -168,6 +168,7 @@ export async function createPillarApi(
       rates,
       eventRates,
       events,
+      fitness,
       health,
       logger,
     }),

@@ -38,8 +38,8 @@ const QUEUE = 'pillar-api';
 const LOGIN_LIFETIME_S = 3600;
 const SUBSCRIPTIONS_PER_CLIENT = 64;
 
-/** Answers the server's auth callout for each login until the connection closes. */
-export function serveLogins(auth: NatsConnection, key: string, admit: Admit): void {
+/** Answers the server's auth callout for each login. */
+export function serveLogins(auth: NatsConnection, key: string, admit: Admit): Subscription {
   const { signJwt } = issuerOf(key);
   const answer = async (message: Msg) => {
     const claims = Buffer.from(message.string().split('.')[1] ?? '', 'base64url').toString();
@@ -57,7 +57,7 @@ export function serveLogins(auth: NatsConnection, key: string, admit: Admit): vo
       signJwt({ sub, aud: server.id, nats: { type: 'authorization_response', version: 2, ...verdict } }),
     );
   };
-  auth.subscribe(LOGIN_SUBJECT, {
+  return auth.subscribe(LOGIN_SUBJECT, {
     queue: QUEUE,
     callback: (error, message) => void (error ?? answer(message)),
   });

@@ -1,7 +1,9 @@
 import { within } from '@colonnade/service-kit/scheduling';
 import { jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachable } from '../copies.ts';
+import { type Standing, subscribeWhileFit } from '../subscribe-while-fit.ts';
 import {
   type Admit,
   disconnectClients,
@@ -18,7 +20,7 @@ import { passOnDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
-  InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void };
+  InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void; fitness?: Standing };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
 export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
@@ -28,7 +30,10 @@ const LIMIT_MS = 5000;
 const DRAIN_MS = 1000;
 const NEW_INBOX_MS = 10_000;
 
-/** Connects pillar-api to the exchange, and answers logins and publications until disposed. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Connects pillar-api to the exchange. It answers logins and publications until disposed, except while it stands down.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function connectExchange(options: ExchangeOptions) {
   await using opening = new AsyncDisposableStack();
   const open = async (account: OwnAccount) => {
@@ -42,9 +47,11 @@ export async function connectExchange(options: ExchangeOptions) {
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
-  const publications = servePublications(connection, options.take);
+  const whileFit = (on: NatsConnection, subscribe: () => Subscription) =>
+    subscribeWhileFit(subscribe, options.fitness, () => !on.isClosed());
+  const publications = whileFit(connection, () => servePublications(connection, options.take));
   passOnDelayedNaks(connection);
-  serveLogins(auth, options.key, options.admit);
+  whileFit(auth, () => serveLogins(auth, options.key, options.admit));
   const heartbeat = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection.flush(), auth.flush()]);
   const opened = opening.move();

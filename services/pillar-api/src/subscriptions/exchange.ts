@@ -17,6 +17,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Health, Logger } from '@colonnade/service-kit';
+import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
 import type { Kms } from '../kms/kms.ts';
@@ -36,6 +37,7 @@ type ExchangeParts = IntakeParts & {
   rates: RateLimiter;
   events: Events;
   health: Health;
+  fitness: Fitness;
   logger: Logger;
 };
 
@@ -76,6 +78,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
         attemptsS: config.deliveryAttemptsS,
         admit: (...login) => admit(parts, ...login),
         take: intake.take,
+        fitness: parts.fitness,
       });
       link.exchange = await link.connecting;
     },
