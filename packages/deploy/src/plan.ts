@@ -7,7 +7,7 @@ import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
 import { checkAuditRoles } from './hosts/audit-roles.ts';
 import { checkNewRunners } from './hosts/hooks.ts';
-import { wantedOf } from './hosts/install.ts';
+import { type Wanted, wantedOf } from './hosts/install.ts';
 import {
   droppedHosts,
   findInstalled,
@@ -282,7 +282,7 @@ const SETTINGS_FILES = ['start', 'sign-in'];
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function changeOf(
-  { files, wanted, reloads }: ReturnType<typeof wantedOf>,
+  { files, wanted, reloads }: Wanted,
   found: Installed | undefined,
 ): string | undefined {
   if (found === undefined) return 'install';

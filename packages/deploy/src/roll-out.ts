@@ -2,6 +2,7 @@
 import { install, isRunning, readLog, restart, wantedOf } from './hosts/install.ts';
 import { findInstalled, type Installed } from './hosts/installed.ts';
 import type { Release } from './hosts/release.ts';
+import { update } from './hosts/update.ts';
 import { type Installation, type Instance, instancesOf, nameOf, reachable } from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
 import { retry, tryFor } from './retry.ts';
@@ -65,7 +66,7 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
     [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, ofHost]) => {
       const started: string[] = [];
       for (const instance of ofHost)
-        if (await install(site, instance, release)) started.push(nameOf(instance));
+        if (await install(site, instance, wantedOf(site, instance, release))) started.push(nameOf(instance));
       const others = ofHost.map(nameOf).filter((name) => !started.includes(name));
       if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
       if (others.length > 0) site.say(`${host}: starting or waiting for ${others.join(', ')}`);
@@ -84,7 +85,8 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
   const faults = await Promise.all(suspects.map((one) => tryFor(site, limitMs, () => check(site, one))));
   const stuck = suspects.filter((_, index) => faults[index] !== undefined);
   for (const instance of stuck) {
-    if (!(await install(site, instance, rollout.release))) await restart(site, instance);
+    const wanted = wantedOf(site, instance, rollout.release);
+    if (!(await install(site, instance, wanted))) await restart(site, instance);
     const fault = faults[suspects.indexOf(instance)];
     site.say(
       `${instance.host}: restarted ${nameOf(instance)} out of turn, because it stayed unready (${fault})`,
@@ -100,11 +102,13 @@ async function mayNeedRepair(site: Installation, { part, host }: Instance): Prom
 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */
 async function replace(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
+  const found = findInstalled(rollout.installed, instance);
+  const wanted = wantedOf(site, instance, rollout.release, found);
   const waitsForServices =
-    !isService(instance.part) && !rollout.replacesCredentials && isOutdated(site, instance, rollout);
+    !isService(instance.part) && !rollout.replacesCredentials && found?.started !== wanted.wanted;
   const services = waitsForServices ? reachable(site, instancesOf(site, SERVICES)) : [];
   const working = await select(services, (one) => isWorking(site, one));
-  const done = await install(site, instance, rollout.release, findInstalled(rollout.installed, instance));
+  const done = await update(site, instance, wanted, found);
   if (done === undefined) return;
   await untilReady(site, instance);
   site.say(`${instance.host}: ${done} ${nameOf(instance)}`);

@@ -7,9 +7,6 @@ import { CONFIG_ROOT, configDir, isNats, PARTS, type Part } from '../parts.ts';
 import { compose } from '../runtimes/compose.ts';
 import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
 import { systemd, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
-import { adoptCertificate } from '../servers/certificate.ts';
-import { demoteRedis } from '../servers/redis.ts';
-import { pathLineOf } from '../shipped/path-line.ts';
 import { briefLog, digest, type Files, messageOf, sha256 } from '../text.ts';
 import type { Installed } from './installed.ts';
 import type { Release } from './release.ts';
@@ -63,27 +60,37 @@ export function wantedOf(
   return { files, units, wanted: digestWith({}), reloads };
 }
 
+export type Wanted = ReturnType<typeof wantedOf>;
+
 /**
- * Writes a process's files and starts it. A running process restarts or reloads only if its files changed.
- * @param found the process as installed, if it is working. It then reloads if it can, and otherwise hands over its
- * duties before it restarts
- * @returns the action taken, or undefined if nothing changed
+ * Writes a process's files and starts it. A running process restarts only if its files changed.
+ * @param beforeRestart a script that runs only in that case
+ * @returns whether they changed
  */
-export async function install(
+export function install(
   site: Installation,
   instance: Instance,
-  release: Release,
-  found?: Installed,
-): Promise<'restarted' | 'reloaded' | undefined> {
+  wanted: Wanted,
+  beforeRestart = '',
+): Promise<boolean> {
+  const restarting = runtimeOf(site, instance.host).restart(nameOf(instance));
+  return writeWanted(site, instance, wanted, [beforeRestart, restarting, recordStart(instance, wanted)]);
+}
+
+/**
+ * Writes a process's files. If they changed, this runs `onChange`, and the process counts as outdated until
+ * `recordStart`. Otherwise it only starts the process.
+ * @returns whether they changed
+ */
+export async function writeWanted(
+  site: Installation,
+  instance: Instance,
+  { files, units, wanted }: Wanted,
+  onChange: readonly string[],
+): Promise<boolean> {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
-  const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
   const name = nameOf(instance);
-  const record = `echo ${wanted} >${STARTED}/${name}`;
-  const isPlanned = site.isCluster && found !== undefined && found.started !== wanted && !reloads;
-  if (isPlanned && part === 'redis') await demoteRedis(site, host);
-  // In lame duck mode, NATS passes on what it leads, and only then drops its clients. It ignores SIGTERM meanwhile.
-  const lameDuck = (isPlanned && isNats(part) && runtime.signal?.(name, 'USR2')) || '';
   const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
@@ -93,29 +100,14 @@ ${makeStateDir(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(name)}; exit; fi
 : >${STARTED}/${name}
-${reloads ? reloadScript(site, instance) : [lameDuck, runtime.restart(name), record].join('\n')}
+${onChange.join('\n')}
 echo changed`;
-  if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
-  if (!reloads) return 'restarted';
-  const pem = files['tls.crt'] ?? '';
-  const fault = pem === found?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
-  if (fault !== undefined) {
-    site.say(`${host}: ${name} did not reload its certificate (${fault})`);
-    await restart(site, instance);
-  }
-  await runOn(site, host, record);
-  return fault === undefined ? 'reloaded' : 'restarted';
+  return (await runPrivately(site, host, script)).endsWith('changed');
 }
 
-/**
- * Only NATS reloads on a signal; the other servers are told through their own protocols. This tests its configuration
- * first, because NATS keeps the old one and still looks ready if it cannot parse the new one.
- */
-function reloadScript(site: Installation, { part, host }: Instance): string {
-  if (!isNats(part)) return '';
-  const test = `${pathLineOf(site, host, 'nats-server')}nats-server -t -c ${configDir(part)}/nats.conf >&2`;
-  return `${test}; ${runtimeOf(site, host).signal?.(part, 'HUP')}`;
-}
+/** Returns a script that records which files a process is running with. */
+export const recordStart = (instance: Instance, { wanted }: Wanted): string =>
+  `echo ${wanted} >${STARTED}/${nameOf(instance)}`;
 
 export async function restart(site: Installation, instance: Instance): Promise<void> {
   await runOn(site, instance.host, runtimeOf(site, instance.host).restart(nameOf(instance)));

@@ -1,0 +1,51 @@
+// Gives a working process new files, with as little disturbance as it allows.
+import { type Installation, type Instance, nameOf } from '../installation.ts';
+import { configDir, isNats } from '../parts.ts';
+import { adoptCertificate } from '../servers/certificate.ts';
+import { demoteRedis } from '../servers/redis.ts';
+import { pathLineOf } from '../shipped/path-line.ts';
+import { install, recordStart, runtimeOf, type Wanted, writeWanted } from './install.ts';
+import type { Installed } from './installed.ts';
+import { runOn } from './shell.ts';
+
+/**
+ * Reloads a process if it can. Otherwise the process hands over its duties, and then restarts.
+ * @returns the action taken, or undefined if nothing changed
+ */
+export async function update(
+  site: Installation,
+  instance: Instance,
+  wanted: Wanted,
+  found: Installed | undefined,
+): Promise<'restarted' | 'reloaded' | undefined> {
+  if (wanted.reloads) {
+    if (!(await writeWanted(site, instance, wanted, [reloadScript(site, instance)]))) return undefined;
+    const pem = wanted.files['tls.crt'] ?? '';
+    const fault = pem === found?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
+    if (fault === undefined) {
+      await runOn(site, instance.host, recordStart(instance, wanted));
+      return 'reloaded';
+    }
+    site.say(`${instance.host}: ${nameOf(instance)} did not reload its certificate (${fault})`);
+  }
+  const isPlanned = site.isCluster && found !== undefined && found.started !== wanted.wanted;
+  const beforeRestart = isPlanned ? await handOver(site, instance) : undefined;
+  return (await install(site, instance, wanted, beforeRestart)) ? 'restarted' : undefined;
+}
+
+/** @returns a script that completes the handover on the host, if one is needed */
+async function handOver(site: Installation, { part, host }: Instance): Promise<string | undefined> {
+  if (part === 'redis') await demoteRedis(site, host);
+  // In lame duck mode, NATS passes on what it leads, and only then drops its clients. It ignores SIGTERM meanwhile.
+  return isNats(part) ? runtimeOf(site, host).signal?.(part, 'USR2') : undefined;
+}
+
+/**
+ * Only NATS reloads on a signal; the other servers are told through their own protocols. This tests its configuration
+ * first, because NATS keeps the old one and still looks ready if it cannot parse the new one.
+ */
+function reloadScript(site: Installation, { part, host }: Instance): string {
+  if (!isNats(part)) return '';
+  const test = `${pathLineOf(site, host, 'nats-server')}nats-server -t -c ${configDir(part)}/nats.conf >&2`;
+  return `${test}; ${runtimeOf(site, host).signal?.(part, 'HUP')}`;
+}
