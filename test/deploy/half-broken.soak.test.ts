@@ -1,6 +1,7 @@
 // Breaks one of three hosts under traffic, in ways that leave its processes running. Each test reports the requests
 // that failed, and passes only if the traffic becomes steady again while the fault lasts.
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
 import { findLeader } from './failover.ts';
@@ -12,17 +13,10 @@ const DISK = '/var/lib/colonnade';
 
 /** The hosts share this machine's clock, so this shifts the time that Node.js sees, as soon as /skew says so. */
 const SKEWABLE = `cat >/skew.cjs <<'END'
-const [Real, fs] = [Date, require('node:fs')];
-let skewMs = 0;
-setInterval(() => { skewMs = Number(fs.readFileSync('/skew', 'utf8')); }, 500).unref();
-const now = () => Real.now() + skewMs;
-globalThis.Date = new Proxy(Real, {
-  construct: (_, given, target) => Reflect.construct(Real, given.length > 0 ? given : [now()], target),
-  get: (_, name) => (name === 'now' ? now : Real[name]),
-});
-END
+${await readFile(new URL('../support/faulty-host.cjs', import.meta.url), 'utf8')}END
 echo 0 >/skew; mkdir /etc/systemd/system/colonnade-.service.d
-printf '[Service]\\nEnvironment=NODE_OPTIONS=--require=/skew.cjs\\n' >/etc/systemd/system/colonnade-.service.d/skew.conf`;
+printf '[Service]\\nEnvironment=NODE_OPTIONS=--require=/skew.cjs FAULTY_CLOCK_FILE=/skew\\n' \\
+  >/etc/systemd/system/colonnade-.service.d/skew.conf`;
 
 /** Shrinks the disk, because filling it would take gigabytes of memory, and takes whatever is freed later. */
 const FILL = `mount -o remount,size=$(($(df -k --output=used ${DISK} | tail -n 1) + 65536))k ${DISK}

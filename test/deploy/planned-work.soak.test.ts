@@ -5,6 +5,8 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
+import { openInstallation } from '../../packages/deploy/src/installation.ts';
+import { listAllStreams } from '../../packages/deploy/src/servers/nats.ts';
 import { SECOND_RELEASE } from './second-release.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 import { installForTraffic, underTraffic } from './traffic.ts';
@@ -20,6 +22,21 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
   let site: Site;
   const apply = () => site.operator.run('colonnade deploy apply 2>&1');
   const count = (told: string, action: string) => told.match(new RegExp(`: ${action}$`, 'gmu'))?.length ?? 0;
+
+  /** Each stream's leader, and the time of its election. */
+  async function listLeaders(): Promise<string[]> {
+    const options = {
+      say() {},
+      signal: new AbortController().signal,
+      version: '0.0.0',
+      createSecrets: false,
+    };
+    const streams = await listAllStreams(openInstallation(site.operator.at('colonnade.yaml'), options));
+    return streams.map(({ config, cluster }) => {
+      assert.ok(cluster?.leader_since, config.name);
+      return `${config.name}: ${cluster.leader} since ${cluster.leader_since}`;
+    });
+  }
 
   before(async () => {
     site = await startSite();
@@ -41,11 +58,20 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
     for (const part of ['nats', 'redis', 'mongodb']) assert.equal(count(told, `reloaded ${part}`), 3, told);
     const read = (name: string) => readFile(operator.at(`secrets/${name}.crt`));
     const { address } = hosts.all[0];
-    const socket = tls.connect({ host: address, port: 6380, ca: await read('ca') });
-    await once(socket, 'secureConnect');
-    const { fingerprint256 } = socket.getPeerCertificate();
-    socket.destroy();
-    assert.equal(fingerprint256, new X509Certificate(await read(`redis-${address}`)).fingerprint256);
+    for (const [name, port, ca] of [
+      ['redis', 6380, 'ca'],
+      ['route', 6222, 'routes-ca'],
+    ] as const) {
+      const socket = tls.connect({ host: address, port, ca: await read(ca) });
+      await once(socket, 'secureConnect');
+      const { fingerprint256 } = socket.getPeerCertificate();
+      socket.destroy();
+      assert.equal(
+        fingerprint256,
+        new X509Certificate(await read(`${name}-${address}`)).fingerprint256,
+        name,
+      );
+    }
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     assert.ok(failed <= STRAY_FAILURES);
   });
@@ -77,6 +103,17 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
       await host.sh('cd /etc/systemd/system; systemctl start colonnade-*.service');
       await site.untilRuns('colonnade doctor');
     };
-    assert.ok((await underTraffic(site, t, start, site.hosts.all.slice(0, 2))) <= STRAY_FAILURES);
+    let elected: unknown;
+    const failed = await underTraffic(
+      site,
+      t,
+      async () => {
+        elected = await listLeaders();
+        await start();
+      },
+      site.hosts.all.slice(0, 2),
+    );
+    assert.deepEqual(await listLeaders(), elected);
+    assert.ok(failed <= STRAY_FAILURES);
   });
 });

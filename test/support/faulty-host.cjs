@@ -1,4 +1,4 @@
-// Preloaded into a service by faulty-host.ts, to give it a clock and network paths of its own.
+// Preloaded into a service, to give it a clock and network paths of its own.
 const { readFileSync, watchFile } = require('node:fs');
 const { Socket } = require('node:net');
 
