@@ -29,7 +29,7 @@ test('kube-apiserver accepts the kustomization with the documented overlay, an u
   await using operator = await createOperator();
   await using kube = await startKube();
   const tools = await installFromConda('deployTools');
-  const manual = await readFile(`${checkout}/docs/operate/scaling.md`, 'utf8');
+  const manual = await readFile(`${checkout}/docs/reference/deploy.md`, 'utf8');
   await mkdir(operator.at('overlay'));
   await writeFile(operator.at('overlay/kustomization.yaml'), /^resources: [^`]*/mu.exec(manual)?.[0] ?? '');
   const send = (one: Manifest) =>

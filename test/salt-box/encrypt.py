@@ -1,4 +1,4 @@
-"""Encrypts values in the stored form of docs/pillars/secrets.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
+"""Encrypts values as in docs/reference/values.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
 
 import base64
 import json
@@ -7,11 +7,9 @@ import sys
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-
 def seal(key, plain, aad):
     nonce = os.urandom(12)
     return [base64.b64encode(part).decode() for part in (nonce, AESGCM(key).encrypt(nonce, plain, aad.encode()))]
-
 
 def envelope(kek, kid, secret):
     data_key = os.urandom(32)
@@ -20,7 +18,6 @@ def envelope(kek, kid, secret):
     fields["nonce_b64"], fields["ct_b64"] = seal(data_key, text.encode(), secret["aad"])
     fields["dek_wrap_nonce_b64"], fields["dek_wrapped_b64"] = seal(kek, data_key, f"pillars-dek:{kid}:{secret['aad']}")
     return {"$enc": fields}
-
 
 asked = json.load(sys.stdin.buffer)
 json.dump([envelope(base64.b64decode(asked["key"]), asked["kid"], one) for one in asked["secrets"]], sys.stdout)

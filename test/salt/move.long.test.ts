@@ -448,7 +448,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       );
     });
 
-    const manual = await readFile(path.join(import.meta.dirname, '../../docs/salt/render.md'), 'utf8');
+    const manual = await readFile(path.join(import.meta.dirname, '../../docs/salt/leave.md'), 'utf8');
     const [roots = ''] = /pillar_roots:\n.*/u.exec(manual) ?? [];
     await configureMaster({
       ...parse(roots.replace(/\/srv[\w/-]+/u, fileOf('rendered'))),
