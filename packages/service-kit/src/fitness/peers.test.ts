@@ -55,6 +55,25 @@ test('a process notices that its clock was set without asking again', (t) => {
   assert.match(peers.clockFault() ?? '', /360 s ahead/u);
 });
 
+test('a clock that was outvoted stays wrong when a host goes away, until it is set right', (t) => {
+  const { peers, time, answer } = join(t);
+  for (const host of ['b', 'c']) answer({ host, aheadMs: 60_000 });
+  time.monotonicMs += 600_000;
+  peers.ask();
+  assert.match(peers.clockFault() ?? '', /60 s behind/u);
+  time.originMs += 60_000;
+  assert.equal(peers.clockFault(), undefined);
+});
+
+test('hosts that went away long ago cannot outvote a clock', (t) => {
+  const { peers, time, answer } = join(t);
+  for (const host of ['b', 'c']) answer({ host });
+  time.monotonicMs += 600_000;
+  peers.ask();
+  time.originMs += 60_000;
+  assert.equal(peers.clockFault(), undefined);
+});
+
 test('only a prompt answer from a fit process with the same service and role is evidence', (t) => {
   const { peers, time, answer } = join(t);
   for (const other of [{ service: 'kms' }, { role: 'copy' }, { is_fit: false }]) answer(other);

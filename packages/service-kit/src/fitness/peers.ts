@@ -63,19 +63,21 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
       readings.set(message.host, { clockMs: answer.clock_ms, askedAtMs, answeredAtMs });
   };
   const listening = channel.listen(id, receive);
+  const clockFault = () => judgeClock([...readings.values()], Date.now() - performance.now());
 
   return {
     ask() {
       const nowMs = Math.floor(performance.now());
       dueAtMs = nowMs + ASK_EVERY_MS;
-      keepRecent(readings, READING_MS);
+      // A wrong clock doesn't become right when one of the hosts that outvoted it goes away.
+      if (clockFault() === undefined) keepRecent(readings, READING_MS);
       keepRecent(siblings, EVIDENCE_MS);
       channel.send(ALL_PEERS, { id, host, role, asked_at_ms: nowMs });
     },
     isDue: () => performance.now() >= dueAtMs,
     hasMetSibling: () => hasMetSibling,
     hasFitSibling: () => keepRecent(siblings, EVIDENCE_MS).some((one) => one.isFit),
-    clockFault: () => judgeClock(keepRecent(readings, READING_MS), Date.now() - performance.now()),
+    clockFault,
     [Symbol.dispose]: () => listening[Symbol.dispose](),
   };
 }
