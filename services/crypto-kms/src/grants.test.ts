@@ -124,11 +124,12 @@ describe('rights', () => {
 });
 
 test('allows up to five seconds of clock skew', async () => {
+  const CLOCKS = '. Try again, and check that the clocks';
   const ages = [
     [-4, 'good for alice'],
     [34, 'good for alice'],
-    [-6, 'unauthorized'],
-    [36, 'unauthorized'],
+    [-6, `unauthorized: the grant has a wrong or missing "iat"${CLOCKS}`],
+    [36, `unauthorized: the grant has expired${CLOCKS}`],
   ] as const;
   for (const [age, expected] of ages) {
     const text = await outcome(await sign(alice, { iat: now - age, exp: now - age + 30 }));

@@ -17,7 +17,7 @@ import {
   zGrantClaims,
 } from '@colonnade/contracts';
 import { explainRefusal, isCompactToken } from '@colonnade/identity';
-import { jwtVerify } from 'jose';
+import { errors, jwtVerify } from 'jose';
 import type { z } from 'zod';
 import type { Reader } from './api-tokens.ts';
 import { ANONYMOUS, type Trail } from './audit-trail.ts';
@@ -84,7 +84,7 @@ export function createGrants(readers: Holders, used: UsedGrants, nowS: () => num
         // Do this last, so that a grant refused for any other reason isn't used up.
         if (!(await used.use(reader.token_id, claims.jti))) throw refuse('was used already');
       } catch (thrown) {
-        use.refusal = explainRefusal(thrown, 'the grant', 'is not a grant');
+        use.refusal = explain(thrown);
       }
       return use;
     },
@@ -101,6 +101,19 @@ function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resour
   const rights = RIGHTS_FOR[act];
   if (rights.some((right) => reader.rights.includes(right))) return;
   throw new ColonnadeError('forbidden', `the API token does not have the "${rights[0]}" permission`);
+}
+
+/** pillar-api signs each grant just before it sends it, so a wrong time is never the caller's fault. */
+function explain(thrown: unknown): ColonnadeError {
+  const refusal = explainRefusal(thrown, 'the grant', 'is not a grant');
+  const isUntimely =
+    thrown instanceof errors.JWTExpired ||
+    (thrown instanceof errors.JWTClaimValidationFailed &&
+      thrown.reason === 'check_failed' &&
+      thrown.claim === 'iat');
+  if (!isUntimely) return refusal;
+  const advice = "Try again, and check that the clocks of Colonnade's hosts agree";
+  return new ColonnadeError(refusal.code, `${refusal.message}. ${advice}`);
 }
 
 /** Signing out doesn't require any right. */
