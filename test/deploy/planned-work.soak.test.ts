@@ -99,6 +99,10 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
   test('a host that was shut down comes back without an election', async (t) => {
     const host = site.hosts.all[2];
     await host.sh("systemctl stop 'colonnade-*'");
+    await site.operator.refused(
+      'colonnade doctor',
+      /^FAULT crypto-kms on .* It is not running, so start it/mu,
+    );
     const start = async () => {
       await host.sh('cd /etc/systemd/system; systemctl start colonnade-*.service');
       await site.untilRuns('colonnade doctor');

@@ -9,7 +9,7 @@ import { doctorKeyOf } from './config/sign-in.ts';
 import { listHealthProblems } from './health-problems.ts';
 import { checkClock, checkDisk, checkRights, examineSwap } from './hosts/checks.ts';
 import { compareHooks, examineStandbys } from './hosts/hooks.ts';
-import { readLog } from './hosts/install.ts';
+import { isRunning, readLog } from './hosts/install.ts';
 import { findMissingHosts } from './hosts/missing.ts';
 import { examinePaths } from './hosts/paths.ts';
 import {
@@ -100,11 +100,17 @@ async function examineProcess(site: Installation, one: Instance, timeoutMs: numb
   const probed = await runCheck(check, () => probe(site, one));
   const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
   if (!finding.ok && !site.description.kubernetes)
-    return [{ ...finding, detail: `${finding.detail}. Its log: ${await readLog(site, one)}` }];
+    return [{ ...finding, detail: `${finding.detail}. ${await explainOnHost(site, one)}` }];
   if (!isNats(part) || !finding.ok) return [finding];
   const version = await runCheck(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
   // "deploy apply" accepts an old server, so this is only a warning.
   return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
+}
+
+async function explainOnHost(site: Installation, one: Instance): Promise<string> {
+  // If SSH fails, `readLog` reports it.
+  const [runs, log] = await Promise.all([isRunning(site, one).catch(() => true), readLog(site, one)]);
+  return `${runs ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
 }
 
 async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
@@ -118,7 +124,7 @@ async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>)
       {
         check: 'streams',
         ok: false,
-        detail: `a majority of the NATS servers must run: ${messageOf(thrown)}`,
+        detail: `cannot be listed from here (${messageOf(thrown)}). Check that a majority of the NATS servers are running`,
       },
     ];
   }

@@ -10,6 +10,7 @@ import { judgePaths } from '../src/hosts/paths.ts';
 import type { Installation } from '../src/installation.ts';
 import { withDuration } from '../src/look.ts';
 import { judgeSealing } from '../src/plain-masters.ts';
+import { reasonsIn } from '../src/servers/http.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
 import { checkTokenLifetimes } from '../src/token-cap.ts';
 
@@ -22,6 +23,15 @@ test('reports a late answer as slow, and a timeout as possibly slow', () => {
   });
   assert.deepEqual([after(true, 100).detail, after(false, 100).detail], ['said', 'said']);
   assert.match(after(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);
+});
+
+test('gives only the reasons of a service that is not ready', () => {
+  const checks = [
+    { name: 'nats', ok: true },
+    { name: 'fitness', ok: false, reason: 'the clock is wrong' },
+  ];
+  assert.equal(reasonsIn(JSON.stringify({ ok: false, checks })), 'fitness: the clock is wrong');
+  assert.equal(reasonsIn('{"detail":"a backup is running"}\n'), '{"detail":"a backup is running"}');
 });
 
 test('advises only "deploy master" for a master without a Redis user', () => {

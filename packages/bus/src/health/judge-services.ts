@@ -107,7 +107,7 @@ function judgeHost(
   const told = isGone
     ? {
         title: `The host ${host} does not answer`,
-        detail: `It ran ${names}. ${effects.join(' ')} Bring it back, or set up an empty host with the same name and run "colonnade deploy apply".`,
+        detail: `It ran ${names}. ${effects.join(' ')} If the host is up, "colonnade deploy apply" starts them again. Otherwise bring it back, or set up an empty host with the same name and run that command.`,
       }
     : {
         title: `${plural(missing.length, 'A process is', `${missing.length} processes are`)} missing on ${host}: ${names}`,

@@ -4,6 +4,7 @@ import https, { type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { getCACertificates } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
+import type { Readiness } from '@colonnade/service-kit';
 import {
   addressesOf,
   type Installation,
@@ -51,9 +52,14 @@ export async function probeService(site: Installation, instance: Instance): Prom
         })
       : await send(site, `http://${host}:${portOf(site, instance)}/readyz`);
   if (status === 200) return 'ready';
-  throw new Error(
-    body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${body.trim().slice(0, 300)}`,
-  );
+  throw new Error(body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${reasonsIn(body)}`);
+}
+
+/** Lists the failing checks in a response to `/readyz`. Quotes any other response, such as a proxy's error. */
+export function reasonsIn(body: string): string {
+  const { checks = [] } = (body.startsWith('{') ? JSON.parse(body) : {}) as Partial<Readiness>;
+  const reasons = checks.filter(({ ok }) => !ok).map(({ name, reason }) => `${name}: ${reason}`);
+  return reasons.join('; ') || body.trim().slice(0, 300);
 }
 
 /**
