@@ -110,20 +110,33 @@ class Transport(ModuleCase):
         self.assertEqual(self.compile(**changes)["role"], "web")
         self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=None, sentinel={"hosts": hosts, "service": "other"})
 
-    def test_the_sentinel_that_leads_a_failover_is_passed_over(self):
-        def start(*arguments):
-            server = RedisServer(tempfile.mkdtemp(dir=self.folder), *arguments)
-            self.addCleanup(server.stop)
-            return server.start()
+    def start_redis(self, *arguments):
+        server = RedisServer(tempfile.mkdtemp(dir=self.folder), "--repl-diskless-sync-delay", "0", *arguments)
+        self.addCleanup(server.stop)
+        return server.start()
 
-        old = start("--repl-diskless-sync-delay", "0")
-        follow = ("--replicaof", "127.0.0.1", str(old.port))
-        # The failover lasts until every replica follows the new primary, which the stubborn one never will.
-        new, stubborn = start(*follow), start(*follow, "--replica-priority", "0")
-        with stubborn.admin() as client:
-            client.execute_command("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
-        with old.admin() as client:
-            wait_for(lambda: len(client.execute_command("ROLE")[2]) == 2, "both replicas", 60)
+    def start_replica(self, primary, *arguments, obeys=True):
+        replica = self.start_redis("--replicaof", "127.0.0.1", str(primary.port), *arguments)
+        with replica.admin() as client:
+            if not obeys:
+                client.execute_command("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
+            wait_for(lambda: client.execute_command("ROLE")[3] == "connected", "the replica", 60)
+        return replica
+
+    def test_a_lone_sentinel_is_believed_during_its_failover(self):
+        primary = self.answer_on(self.start_redis())
+        # The failover lasts until it times out, because the only replica refuses its promotion.
+        self.start_replica(primary, obeys=False)
+        sentinel = self.start_sentinel(primary)
+        wait_for(lambda: _ask_sentinel(sentinel, "FAILOVER"), "a failover", 60)
+        hosts = [f"127.0.0.1:{sentinel}"]
+        self.assertEqual(self.compile(port=None, sentinel={"hosts": hosts, "service": "bridge"})["role"], "web")
+
+    def test_the_sentinel_that_leads_a_failover_is_passed_over(self):
+        old = self.start_redis()
+        new = self.start_replica(old)
+        # The leader waits for every replica to follow the new primary, which this one never will.
+        self.start_replica(old, "--replica-priority", "0", obeys=False)
         leader, other = self.start_sentinel(old), self.start_sentinel(old)
         wait_for(lambda: _ask_sentinel(leader, "FAILOVER"), "a failover", 60)
         wait_for(lambda: int(_ask_sentinel(other, "GET-MASTER-ADDR-BY-NAME")[1]) == new.port, "the promotion", 60)

@@ -1836,13 +1836,7 @@ def _make_sentinel_pool(redis, conf, common, server):
     ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
     if conf["tls"] is not None and options.get("tls", True):
         ask.update(ssl=True, **_tls_arguments(conf["tls"]))
-
-    class Sentinels(redis.sentinel.Sentinel):
-        def check_master_state(self, state, service_name):
-            # The Sentinel that leads a failover lists the old primary until every replica follows the new one.
-            return "failover_in_progress" not in state["flags"] and super().check_master_state(state, service_name)
-
-    sentinel = Sentinels([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
+    sentinel = _make_sentinels(redis, [parse_address(host) for host in options["hosts"]], ask)
     managed = redis.sentinel.SentinelManagedConnection
     secure = redis.sentinel.SentinelManagedSSLConnection
     return redis.sentinel.SentinelConnectionPool(
@@ -1851,6 +1845,34 @@ def _make_sentinel_pool(redis, conf, common, server):
         connection_class=_named_tls(redis, secure, conf["tls"]) if conf["tls"] is not None else managed,
         **server,
     )
+
+
+def _make_sentinels(redis, addresses, arguments):
+    """
+    Return a client that believes the Sentinel leading a failover only if no other names a primary, because that one
+    lists the old primary until every replica follows the new one.
+    """
+
+    class Sentinels(redis.sentinel.Sentinel):
+        last_resort = None
+
+        def check_master_state(self, state, service_name):
+            is_up = super().check_master_state(state, service_name)
+            if is_up and "failover_in_progress" in state["flags"]:
+                self.last_resort = state["ip"], state["port"]
+                return False
+            return is_up
+
+        def discover_master(self, service_name):
+            self.last_resort = None
+            try:
+                return super().discover_master(service_name)
+            except redis.sentinel.MasterNotFoundError:
+                if address := self.last_resort:
+                    return address
+                raise
+
+    return Sentinels(addresses, sentinel_kwargs=arguments)
 
 
 def _tls_arguments(tls):
