@@ -14,6 +14,7 @@ const ACCEPTING = {
   logger: { info() {}, warn() {}, error() {} },
   admit: async (service: string) => ({ service, enrolment: 'host' }),
   take: ({ accept }: Publication) => accept({ seq: 1, duplicate: false }),
+  fitness: undefined,
 };
 
 /** Forwards connections to a server. After `cut`, it discards all data and closes nothing. */

@@ -27,6 +27,7 @@ const exchange = owned.use(
     logger: { info() {}, warn() {}, error() {} },
     admit: async (service, password) => (password === 'right' ? { service, enrolment: 'host' } : undefined),
     take() {},
+    fitness: undefined,
   }),
 );
 const open = async (options: ConnectionOptions) =>

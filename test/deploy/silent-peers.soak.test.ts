@@ -162,6 +162,7 @@ test(
         logger: { info() {}, warn() {}, error() {} },
         admit: async (service) => ({ service, enrolment: 'host' }),
         take: ({ accept }) => accept({ seq: 1, duplicate: false }),
+        fitness: undefined,
       });
     const peersOf = (port: number) =>
       shIn(

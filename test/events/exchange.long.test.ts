@@ -378,7 +378,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     const logger = { info() {}, warn() {}, error() {} };
     const unused = { logger, replicas: 1, attemptsS: [1], admit: async () => undefined, take() {} };
     await assert.rejects(
-      connectExchange({ servers: world.stack.nats.url, key, ...unused }),
+      connectExchange({ servers: world.stack.nats.url, key, fitness: undefined, ...unused }),
       /does not accept/u,
     );
   });

@@ -20,7 +20,12 @@ import { passOnDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
-  InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void; fitness?: Standing };
+  InboxSettings & {
+    key: string;
+    admit: Admit;
+    take: (publication: Publication) => void;
+    fitness: Standing | undefined;
+  };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
 export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
