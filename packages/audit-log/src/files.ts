@@ -22,6 +22,7 @@ export function namesOf(logPath: string) {
     dir,
     journal: journalOf(logPath),
     lock: `${logPath}.lock`,
+    times: `${logPath}.times`,
     journalOf,
     rotatedAt: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
     /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */

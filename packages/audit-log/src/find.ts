@@ -1,7 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
-import { listReadable } from './files.ts';
+import { listReadable, namesOf } from './files.ts';
 import type { JournalRecord } from './journal.ts';
+import { isOlder, readLatestTimes } from './latest-times.ts';
 import { findOldLines } from './old-lines.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import { readVouched, type SequenceRange, type Skipped } from './vouched.ts';
@@ -43,8 +44,11 @@ export async function* findEvents(
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createMatcher(query);
   const sinceMs = timeOf(query.since);
-  for (const part of await listReadable(logPath)) {
+  const parts = await listReadable(logPath);
+  const latest = sinceMs === undefined ? {} : await readLatestTimes(namesOf(logPath));
+  for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
+    if (sinceMs !== undefined && (await isOlder(part.log, latest, sinceMs))) continue;
     const old = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
     if (old === 'all') continue;
     for await (const { record, bytes } of readVouched(part, onSkipped, old)) {

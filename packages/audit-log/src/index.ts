@@ -24,6 +24,7 @@ export {
   readRemoval,
   removalUri,
 } from './journal.ts';
+export { completeLatestTimes } from './latest-times.ts';
 export { findNewest } from './newest-first.ts';
 export { lastStoredMs } from './position.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';

@@ -20,7 +20,7 @@ export async function findOldLines(
   sinceMs: number,
 ): Promise<PlacedRecord | 'all' | undefined> {
   if (journal === undefined) return undefined;
-  const recentFrom = await findRecent(log, sinceMs);
+  const recentFrom = await findTimestamp(log, (timeMs) => timeMs >= sinceMs);
   const storedBeforeNs = sinceMs * 1e6;
   const last = await lastBefore(
     journal,
@@ -38,8 +38,8 @@ export async function findOldLines(
   return undefined;
 }
 
-/** Returns an offset in the first line that may be recent enough, or infinity if there is none. */
-async function findRecent(log: string, sinceMs: number): Promise<number> {
+/** Returns an offset in the first line whose timestamp is wanted or unusually spelled, or infinity if there is none. */
+export async function findTimestamp(log: string, isWanted: (timeMs: number) => boolean): Promise<number> {
   let offset = 0;
   let partial = '';
   for await (const chunk of readChunks(log)) {
@@ -47,7 +47,7 @@ async function findRecent(log: string, sinceMs: number): Promise<number> {
     if (end > 0) {
       const lines = partial + chunk.toString('latin1', 0, end);
       for (const { 1: time, index } of lines.matchAll(TIMESTAMP))
-        if (time === undefined || Date.parse(time) >= sinceMs) return offset + index;
+        if (time === undefined || isWanted(Date.parse(time))) return offset + index;
       offset += lines.length;
       partial = '';
     }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { createMatcher, findEvents, type Query, type Skipped } from '@colonnade/audit-log';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
+import { cacheLatestTimes } from '../src/file/prune.ts';
 import { openSearchedLog, type SearchedLog, type Sort, timeOf } from './search-log.ts';
 
 const reads = (count: number) => Array<Sort>(count).fill('read');
@@ -17,6 +18,10 @@ async function find(log: SearchedLog, query: Query) {
 
 async function edit(file: string, change: (text: string) => string): Promise<void> {
   await writeFile(file, change(await readFile(file, 'utf8')));
+}
+
+function cacheTimes(log: SearchedLog): Promise<void> {
+  return cacheLatestTimes(log.names, new AbortController().signal);
 }
 
 const anySort = fc.constantFrom<Sort>(
@@ -32,6 +37,7 @@ const anyBatch = fc.record({
   messages: fc.array(fc.oneof(anySort, fc.array(anySort, { minLength: 1, maxLength: 3 })), { maxLength: 3 }),
   after: fc.constantFrom(0, 60),
   rotates: fc.boolean(),
+  caches: fc.boolean(),
 });
 const anyDamage = fc.constantFrom<(text: string) => string>(
   (text) => text,
@@ -48,9 +54,10 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
     anyDamage,
     async (batches, starts, compresses, damage) => {
       await using log = await openSearchedLog();
-      for (const { before, messages, after, rotates } of batches) {
+      for (const { before, messages, after, rotates, caches } of batches) {
         await log.write([...reads(before), ...messages, ...reads(after)]);
         if (rotates) await log.rotate();
+        if (caches) await cacheTimes(log);
       }
       await edit(log.file, damage);
       for (const { log: file } of compresses ? await log.names.list() : []) {
@@ -58,6 +65,7 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
         await writeFile(`${file}.gz`, gzipSync(await readFile(file)));
         await rm(file);
       }
+      if (batches.at(-1)?.caches) await cacheTimes(log);
       const all = await find(log, {});
       for (const since of starts.map(timeOf)) {
         const { found, skipped } = await find(log, { since });
@@ -82,4 +90,37 @@ test('it does not verify older lines, but reports a recent line that was backdat
   assert.deepEqual([found.length, skipped], [11, []]);
   await edit(log.file, (text) => text.replace(since, timeOf(1)));
   assert.deepEqual((await find(log, { since })).skipped, [{ file: 'audit.log', lines: 1 }]);
+});
+
+/** Returns a log whose first 100 records are in a rotated file that the cache knows. */
+async function openRotated(first: Sort = 'read') {
+  const log = await openSearchedLog();
+  await log.write([first, ...reads(99)]);
+  await log.rotate();
+  await log.write(reads(100));
+  const rotated = (await log.names.list())[0]?.log ?? '';
+  // A whole second, so that a test can restore it exactly.
+  await utimes(rotated, 1, 1);
+  await chmod(log.names.journal, 0o640);
+  await cacheTimes(log);
+  return { ...log, rotated };
+}
+
+test('it does not read an older rotated file, unless that file was edited or the cache is damaged', async () => {
+  await using log = await openRotated();
+  const findSkipped = async () => (await find(log, { since: timeOf(190) })).skipped.length;
+  assert.equal((await stat(log.names.times)).mode & 0o777, 0o640);
+  await edit(log.rotated, (text) => text.replace(timeOf(5), timeOf(195)));
+  assert.equal(await findSkipped(), 1);
+  await utimes(log.rotated, 1, 1);
+  assert.equal(await findSkipped(), 0);
+  await edit(log.names.times, (text) => text.slice(0, 20));
+  assert.equal(await findSkipped(), 1);
+});
+
+test('it finds a record from a fast clock in a file that was rotated long before', async () => {
+  for (const sort of ['fromFastClock', 'withOffset', 'oddTime'] as const) {
+    await using log = await openRotated(sort);
+    assert.equal((await find(log, { since: timeOf(170) })).found[0]?.event.auditID, '1');
+  }
 });

@@ -5,7 +5,7 @@ import { auditAnchorSubject, ColonnadeError, encode, startCall, zAuditAnchor } f
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { removalEntry } from './open-log.ts';
-import { type KeepOptions, pruneRotated, type Removal, removeDrafts } from './prune.ts';
+import { cacheLatestTimes, type KeepOptions, pruneRotated, type Removal, removeDrafts } from './prune.ts';
 import type { Persister } from './write-in-turn.ts';
 import type { Writer } from './writer.ts';
 
@@ -20,7 +20,7 @@ export type Housekeeping = {
    */
   anchor(): Promise<void>;
   /**
-   * Compresses and removes rotated files.
+   * Compresses and removes rotated files, and caches the latest times of those that remain.
    * @throws file system errors
    */
   prune(signal: AbortSignal): Promise<void>;
@@ -87,6 +87,7 @@ export function createHousekeeping(options: {
         await removeDrafts(names).catch(telemetry.pruneFailed);
       }
       telemetry.removed(await pruneRotated(names, keep, Date.now(), signal, record));
+      await cacheLatestTimes(names, signal);
     },
   };
 }

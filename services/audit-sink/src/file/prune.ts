@@ -3,7 +3,7 @@ import { open, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import type { FileNames, Rotated } from '@colonnade/audit-log';
+import { completeLatestTimes, type FileNames, type Rotated } from '@colonnade/audit-log';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import { FILE_MODE, keepMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
@@ -82,6 +82,15 @@ async function removalOf(expired: readonly Rotated[]): Promise<Removal | undefin
   if (first === undefined || last === undefined) return undefined;
   const { seq, head } = pointOf(last);
   return { from: first.header.seq + 1, to: seq, keptFrom: head };
+}
+
+/** Adds the newly rotated or compressed files to the cache that lets a search skip them. */
+export async function cacheLatestTimes(names: FileNames, signal: AbortSignal): Promise<void> {
+  const content = await completeLatestTimes(names, signal);
+  if (content === undefined) return;
+  await replaceFile(names.times, content, { mode: FILE_MODE, draft: `${names.times}.new` });
+  await using cache = await open(names.times);
+  await keepMode(cache, await stat(names.journal));
 }
 
 /** Removes compressed copies that a killed process left unfinished. */
