@@ -4,8 +4,8 @@ import type { Mutation } from '@colonnade/estate-store';
 import { auditOf, noteChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { type Change, type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
 import { annotate, currentNote, noteResult } from '../estate/reasons.ts';
+import { findWritten } from '../minions/membership/candidates.ts';
 import { settleAll, settleMinion } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
 import { DOORS } from './doors.ts';
@@ -72,8 +72,7 @@ async function settle(estate: Estate, { actor, bulk }: Change, outcome: Outcome)
  * may have deferred. Undefined stands for all minions.
  */
 async function findDoubtful({ store }: Estate, { matchedAt, ruled }: Outcome): Promise<string[] | undefined> {
-  const { changed } = await readChanges(store, matchedAt);
-  if (changed === 'all') return undefined;
-  const written = changed.flatMap((key) => /^(?:minion|inventory):(.*)/su.exec(key)?.[1] ?? []);
-  return [...new Set([...written, ...ruled.records.map(({ master = '', id }) => keyOf({ master, id }))])];
+  const written = await findWritten(store, matchedAt);
+  const moved = ruled.records.map(({ master = '', id }) => keyOf({ master, id }));
+  return written && [...new Set([...written, ...moved])];
 }

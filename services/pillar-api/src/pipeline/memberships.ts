@@ -1,12 +1,5 @@
 import { decodeTree, type InventoryFacts, zInventoryFacts } from '@colonnade/contracts';
-import {
-  type CollectionRecord,
-  joinMemberships,
-  type MinionRecord,
-  type Mutation,
-  namedCollections,
-} from '@colonnade/estate-store';
-import { compareCodePoints } from '@colonnade/value';
+import { joinMemberships, type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
 import { minionKeyOf, mutateCollections, mutateMinions } from '../effects/mutated.ts';
 import { inPieces } from '../effects/pieces.ts';
 import { readMinions } from '../effects/read-change.ts';
@@ -14,15 +7,13 @@ import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Change, MinionChange, Outcome } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { readWithFacts, type WithFacts } from '../minions/membership/candidates.ts';
+import { readConcerned, sortedList, type WithFacts } from '../minions/membership/candidates.ts';
 import { rulingOf } from '../minions/membership/ruling.ts';
 import { isChange, matchRules, writeRuled } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
-/** Deleted collections map to undefined. */
-type ById = ReadonlyMap<string, CollectionRecord | undefined>;
 
 type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
   minions?: Map<string, MinionChange>;
@@ -112,18 +103,4 @@ async function readNamed(store: Store, mutations: readonly Mutation[]) {
     for (const [key, inventory] of await store.pickInventories(some))
       if (inventory !== undefined) factsOf.set(key, decodeTree(zInventoryFacts, inventory.facts));
   return { stored, written: afterWrite(mutations, stored), factsOf };
-}
-
-/** Yields the minions that are in one of these collections by rule, or that match its rule. No other can be affected. */
-async function* readConcerned(store: Store, collections: ById): AsyncGenerator<WithFacts> {
-  if (collections.size === 0) return;
-  const { heldBy, hasRules } = rulingOf(sortedList(collections));
-  const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
-  for await (const page of readWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
-    yield* page.filter(({ minion, facts }) => isMember(minion) || heldBy({ ...minion, facts }).length > 0);
-}
-
-function sortedList(collections: ById): CollectionRecord[] {
-  const all = [...collections.values()].filter((one) => one !== undefined);
-  return all.sort((a, b) => compareCodePoints(a.id, b.id));
 }

@@ -1,10 +1,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colonnade/contracts';
-import type { MinionRecord } from '@colonnade/estate-store';
+import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-store';
+import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
+import { readChanges } from '../../estate/read-snapshot.ts';
 import { keyOf } from '../reach.ts';
+import { rulingOf } from './ruling.ts';
 
 type Store = Pick<Estate['store'], 'listMinions' | 'pickMinions' | 'pickInventories'>;
+
+/** Deleted collections map to undefined. */
+export type ById = ReadonlyMap<string, CollectionRecord | undefined>;
 
 /** `facts` is undefined if the minion has no inventory. */
 export type WithFacts = { minion: MinionRecord; facts: InventoryFacts | undefined };
@@ -28,6 +34,30 @@ export async function* readWithFacts(
     });
     await setImmediate();
   }
+}
+
+/** Yields the minions that are in one of these collections by rule, or that match its rule. No other can be affected. */
+export async function* readConcerned(store: Store, collections: ById): AsyncGenerator<WithFacts> {
+  if (collections.size === 0) return;
+  const { heldBy, hasRules } = rulingOf(sortedList(collections));
+  const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
+  for await (const page of readWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
+    yield* page.filter(({ minion, facts }) => isMember(minion) || heldBy({ ...minion, facts }).length > 0);
+}
+
+export function sortedList(collections: ById): CollectionRecord[] {
+  const all = [...collections.values()].filter((one) => one !== undefined);
+  return all.sort((a, b) => compareCodePoints(a.id, b.id));
+}
+
+/** Returns the minions whose record or inventory has been written since then. Undefined stands for all minions. */
+export async function findWritten(
+  store: Estate['store'],
+  since: Clock | undefined,
+): Promise<string[] | undefined> {
+  const { changed } = await readChanges(store, since);
+  if (changed === 'all') return undefined;
+  return changed.flatMap((key) => /^(?:minion|inventory):(.*)/su.exec(key)?.[1] ?? []);
 }
 
 async function* readAll(store: Store): AsyncGenerator<readonly MinionRecord[]> {

@@ -1,0 +1,99 @@
+// Writing straight to the store stands for a process that crashed before it could update the memberships.
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { Mutation } from '@colonnade/estate-store';
+import type { Estate } from '../src/estate/estate.ts';
+import type { Change } from '../src/estate/pipeline-types.ts';
+import { createMembershipRepair } from '../src/minions/membership/repair.ts';
+import { join, listEnvs, openEstate, place, tell } from './narrow-estate.ts';
+
+const MINIONS = ['a.example', 'b.example', 'c.example'];
+
+function rule(id: string, site: string | undefined): Mutation {
+  const text = site && JSON.stringify({ field: 'properties.grains.site', op: 'eq', value: site });
+  return { kind: 'collection.rule', id, rule: text, expect: undefined };
+}
+
+/** `a` is in Frankfurt, and the others are in Amsterdam. */
+async function openRepair(t: TestContext) {
+  t.mock.timers.enable({ apis: ['Date'] });
+  const { store, write, [Symbol.asyncDispose]: close } = await openEstate();
+  t.after(close);
+  await write([listEnvs([], 'absent'), place('db', undefined, 'absent'), place('web', undefined, 'absent')]);
+  await write(
+    MINIONS.flatMap((id, n) => [
+      join(id, [], 'absent'),
+      tell(id, { site: n === 0 ? 'fra' : 'ams' }, 'absent'),
+    ]),
+  );
+  await write([rule('db', 'ams')]);
+  const submit = t.mock.fn(({ mutations }: Change) => write(mutations));
+  const read: string[] = [];
+  const pickInventories: typeof store.pickInventories = (keys) => {
+    read.push(...keys);
+    return store.pickInventories(keys);
+  };
+  const estate = { store: { ...store, pickInventories }, submit } as unknown as Estate;
+  const repair = createMembershipRepair(estate, () => {});
+  /** Returns each minion's memberships after a run, and the minions whose inventories it read. */
+  const run = async () => {
+    await repair.run();
+    const minions = await Promise.all(MINIONS.map((id) => store.getMinion('m', id)));
+    return { byRule: minions.map((one) => one?.byRule?.join() ?? ''), read: read.splice(0) };
+  };
+  assert.deepEqual((await run()).byRule, ['', 'db', 'db']);
+  return { write, submit, run, ask: repair.ask };
+}
+
+test('it finishes a rule that was set, changed, changed back or removed', async (t) => {
+  const { write, run } = await openRepair(t);
+  await write([rule('web', 'fra')]);
+  assert.deepEqual((await run()).byRule, ['web', 'db', 'db']);
+  await write([rule('web', 'ams')]);
+  assert.deepEqual((await run()).byRule, ['', 'db,web', 'db,web']);
+  await write([rule('web', 'fra')]);
+  await write([
+    { kind: 'minion.ruled', master: 'm', id: 'a.example', expect: undefined, collections: ['web'] },
+  ]);
+  await write([rule('web', 'ams')]);
+  assert.deepEqual((await run()).byRule, ['', 'db,web', 'db,web']);
+  await write([rule('db', undefined)]);
+  assert.deepEqual((await run()).byRule, ['', 'web', 'web']);
+});
+
+test('a minute after a rule change, it checks only the minions that were written since', async (t) => {
+  const { write, run } = await openRepair(t);
+  await write([rule('web', 'nyc')]);
+  assert.equal((await run()).read.length, MINIONS.length);
+  await write([tell('a.example', { site: 'nyc' })]);
+  assert.deepEqual((await run()).read, []);
+  t.mock.timers.tick(60_000);
+  const { byRule, read } = await run();
+  assert.deepEqual([byRule, new Set(read)], [['web', 'db', 'db'], new Set(['m/a.example'])]);
+  t.mock.timers.tick(60_000);
+  assert.deepEqual((await run()).read, []);
+});
+
+test('another rule change does not make it forget the minions that were written before', async (t) => {
+  const { write, run } = await openRepair(t);
+  await write([rule('web', 'nyc')]);
+  await run();
+  await write([tell('a.example', { site: 'nyc' })]);
+  await write([rule('db', undefined)]);
+  assert.deepEqual((await run()).byRule, ['web', '', '']);
+});
+
+test('it checks all minions when asked, and tries again after a failure', async (t) => {
+  const { write, submit, run, ask } = await openRepair(t);
+  const failOnce = async () => {
+    submit.mock.mockImplementationOnce(() => Promise.reject(new Error('the store is down')));
+    await assert.rejects(run(), /the store is down/u);
+  };
+  await write([tell('a.example', { site: 'ams' })]);
+  ask();
+  await failOnce();
+  assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);
+  await write([rule('web', 'ams')]);
+  await failOnce();
+  assert.deepEqual((await run()).byRule, ['db,web', 'db,web', 'db,web']);
+});
