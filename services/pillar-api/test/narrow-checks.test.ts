@@ -87,6 +87,12 @@ const write = fc.record({
   ),
   movesTo: fc.option(collection, { freq: 2 }),
 });
+/** No other scope has this name, so a check finds it only by reading the master's environments. */
+const writeToEnv = fc.record({
+  scope: fc.constant('dev'),
+  pillar: fc.tuple(fc.constant('debug'), fc.option(fc.record({ k: leaf }), { freq: 4 })),
+  movesTo: fc.constant(null),
+});
 const rule = fc.oneof(
   fc.constant(undefined),
   site.map((value) => JSON.stringify({ field: 'properties.grains.site', op: 'eq', value })),
@@ -111,7 +117,10 @@ const other = fc.oneof(
   ),
 );
 const step = fc.tuple(
-  fc.uniqueArray(write, { maxLength: 2, selector: ({ scope, pillar }) => `${scope} ${pillar[0]}` }),
+  fc.uniqueArray(fc.oneof({ weight: 7, arbitrary: write }, writeToEnv), {
+    maxLength: 2,
+    selector: ({ scope, pillar }) => `${scope} ${pillar[0]}`,
+  }),
   fc.option(other, { freq: 2 }),
 );
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
@@ -351,6 +360,7 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
     recipe: gainsOf(create('role0', 'word', recipe())),
     registration: gainsOf(join('new.0', ['role0'], 'absent')),
     'health after a role': healthAfter(toRole),
+    'health after a plain value in base': healthAfter(create('base', 'motd', 1)),
     'health after an inventory': healthAfter(tell('a.1', {})),
     'health while a minion is broken': healthAfter(create('a.0', 'own', 1)),
     'health after a new collection': healthAfter(place('new', 'all', 'absent')),
@@ -374,4 +384,38 @@ test('a change to one collection or minion reads no more rows in a larger estate
   const small = await measureReads(3);
   assert.ok(Object.values(small).every((rows) => rows > 0));
   assert.deepEqual(await measureReads(30), small);
+});
+
+test('health rechecks all minions after any change to base that can break a reference', async () => {
+  await using estate = await openEstate();
+  const pillars = [create('base', 'x', { k: 1 }), create('base', 'colonnade_merge', { x: 'deep' })] as const;
+  await estate.write([listEnvs([], 'absent'), place('web', undefined, 'absent')]);
+  await estate.write([join('a.example', ['web'], 'absent'), ...pillars]);
+  await estate.write([create('web', 'x', { l: 1 }), create('web', 'app', { '!ref': 'x:k' })]);
+  const meanwhile: Mutation[] = [];
+  const openView = async () => {
+    if (meanwhile.length > 0) await estate.write(meanwhile.splice(0));
+    return await estate.store.openView();
+  };
+  const examine = watchReferences({ ...estate.store, openView }, createReferenceCache(estate.store));
+  const titleAfter = async (mutation: Mutation) => {
+    await estate.write([mutation]);
+    return (await examine())[0]?.problem?.title;
+  };
+  const update = ({ record }: (typeof pillars)[0], value = record.value): Mutation => {
+    return { kind: 'pillar.update', pid: record.pid, expectTick: undefined, value, isSecret: false };
+  };
+  const broken = 'References are broken for 1 minion';
+  assert.deepEqual(await examine(), []);
+  for (const one of pillars) {
+    assert.equal(await titleAfter(update(one, fromPlain({}))), broken);
+    assert.equal(await titleAfter(update(one)), undefined);
+  }
+  const ofGrain = create('base', 'y', { '!ref': 'colonnade:grains:site' });
+  assert.equal(await titleAfter(ofGrain), broken);
+  assert.equal(await titleAfter(update(ofGrain, fromPlain({}))), undefined);
+  // This write lands after the check has read the changed keys, but before it reads the pillars.
+  meanwhile.push(update(pillars[0], fromPlain({})));
+  await titleAfter(create('base', 'motd', 1));
+  assert.equal((await examine())[0]?.problem?.title, broken);
 });

@@ -181,21 +181,12 @@ function pathOf({ path }: Row): string {
 
 /** Returns a function that lists the protections that cover a minion, before and after the change. */
 function createCovering(protections: readonly ProtectionRecord[], { fleets }: EstateChange) {
-  const trees = both(fleets, ({ tree }) => tree);
-  const known = new Map<string, readonly string[]>();
+  const byCollection = Map.groupBy(protections, ({ collection }) => collection);
   const coveringOf = (collections: readonly string[], side: 0 | 1) => {
-    const key = `${side} ${collections.join()}`;
-    if (!known.has(key)) {
-      const above = collections.flatMap(trees[side].branch);
-      const found = protections.filter(
-        ({ collection }) => collection === undefined || above.includes(collection),
-      );
-      known.set(
-        key,
-        found.map(({ id }) => id),
-      );
-    }
-    return known.get(key) ?? [];
+    const found = [...(byCollection.get(undefined) ?? [])];
+    for (const member of collections)
+      for (const above of fleets[side].tree.branch(member)) found.push(...(byCollection.get(above) ?? []));
+    return found.map(({ id }) => id);
   };
   return ({ stored, collections }: Member): Both<readonly string[]> => [
     stored === undefined ? [] : coveringOf(collections[0], 0),

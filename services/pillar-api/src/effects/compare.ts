@@ -1,6 +1,7 @@
 import type { SchemaDraft } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
+  BASE_ENV,
   type CollectionTree,
   isRunaway,
   type LayeredKey,
@@ -124,8 +125,25 @@ export function createComparer({
     return group;
   }
 
+  /** Whether a collection's branch adds a layer, before and after. Most add none to the names of a small change. */
+  const addsLayers = both(sides, ({ tree }) => {
+    const known = new Map<string, boolean>();
+    return (id: string) => {
+      if (!known.has(id)) {
+        const minion = { master: '', id: '', collections: tree.get(id) ? [id] : [] };
+        const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
+        known.set(
+          id,
+          scopes.some((scope) => scope !== BASE_ENV && hasLayers(scope)),
+        );
+      }
+      return known.get(id);
+    };
+  });
+
   /** @param master undefined for a new minion, which asks only for `auto` */
-  function groupsOf(collections: Both<readonly string[]>, master?: string): Groups {
+  function groupsOf(memberships: Both<readonly string[]>, master?: string): Groups {
+    const collections = both(memberships, (ids, i) => ids.filter(addsLayers[i]));
     const key = `${master ?? ''} ${collections[0].join()};${collections[1].join()}`;
     let groups = byMemberships.get(key);
     if (groups === undefined) {

@@ -243,10 +243,12 @@ async function compareAll(
     scopes: new Map<string, Scope>(),
     schemas: held.sides[i],
   }));
-  const loaded = new Set<string>();
+  const [loaded, loadedFor] = [new Set<string>(), new Set<string>()];
   /** Reads the shared scopes of the members of these collections, unless they have been read. */
   const load = async (collections: readonly string[]) => {
-    const unread = [...sharedScopesOf(change.fleets, collections).difference(loaded)];
+    const fresh = new Set(collections).difference(loadedFor);
+    for (const id of fresh) loadedFor.add(id);
+    const unread = [...sharedScopesOf(change.fleets, fresh).difference(loaded)];
     for (const scope of unread) loaded.add(scope);
     for (const [i, found] of (await read(unread)).entries())
       for (const [scope, pillars] of found) sides[i]?.scopes.set(scope, pillars);

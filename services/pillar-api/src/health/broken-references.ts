@@ -1,14 +1,39 @@
-import { clipText, type Effects, type Finding, minionEnv, quantity } from '@colonnade/contracts';
-import { type ChangeKey, type Clock, type EstateStore, splitMinionKey } from '@colonnade/estate-store';
+import {
+  clipText,
+  type Effects,
+  type Finding,
+  MERGE_OPTIONS,
+  minionEnv,
+  quantity,
+} from '@colonnade/contracts';
+import {
+  type ChangeKey,
+  type Clock,
+  type EstateStore,
+  type EstateView,
+  type PillarRecord,
+  splitMinionKey,
+} from '@colonnade/estate-store';
+import { type Both, both } from '../effects/compare.ts';
 import { describeBroken } from '../effects/describe.ts';
 import { findBroken } from '../effects/effects.ts';
+import type { Graph } from '../effects/graph.ts';
 import type { Fleet } from '../effects/mutated.ts';
-import { readChange } from '../effects/read-change.ts';
+import { inPieces } from '../effects/pieces.ts';
+import { readChange, sharedScopesOf } from '../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 
-/** `broken` has the scopes of the minions with a broken reference. */
-type Known = { clock: Clock; fleet: Fleet; broken: readonly string[]; findings: Finding[] };
+type Known = {
+  clock: Clock;
+  fleet: Fleet;
+  /** The pillars of `base` and the masters' environments, which can reach every minion. */
+  roots: ReadonlyMap<string, readonly Version[]>;
+  /** The scopes of the minions with a broken reference. */
+  broken: readonly string[];
+  findings: Finding[];
+};
+type Version = Pick<PillarRecord, 'pid' | 'name' | 'tick'>;
 
 const DETAIL_CHARS = 1500;
 
@@ -28,12 +53,19 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
     const estate = await readChange(view, []);
     const [fleet] = estate.fleets;
     const isPartial = known !== undefined && keys !== undefined && keepsScopes(known.fleet, fleet);
+    const roots = await readRoots(view, sharedScopesOf(estate.fleets, []));
+    const graph = await references();
+    // Compare all roots, because the view may include a write that is newer than the keys.
+    const scopes = [
+      ...(keys ?? []).flatMap(scopeOf).filter((scope) => !roots.has(scope)),
+      ...[...roots.keys()].filter((scope) => mayBreak(graph, known?.roots.get(scope), roots.get(scope))),
+    ];
     const broken: string[] = [];
-    const effects = await findBroken(view, estate, await references(), {
-      within: isPartial ? [...known.broken, ...keys.flatMap(scopeOf)] : undefined,
+    const effects = await findBroken(view, estate, graph, {
+      within: isPartial ? [...known.broken, ...scopes] : undefined,
       onBroken: (scope) => broken.push(scope),
     });
-    return { clock, fleet, broken, findings: judge(effects) };
+    return { clock, fleet, roots, broken, findings: judge(effects) };
   };
   const look = async () => {
     if (!(await hasOutlines(store))) return [];
@@ -46,6 +78,26 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
     });
     return running;
   };
+}
+
+async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Known['roots']> {
+  const roots = new Map(Array.from(scopes, (scope): [string, Version[]] => [scope, []]));
+  for await (const pillarenv of inPieces(scopes))
+    for (const { pillarenv: scope, pid, name, tick } of await view.pickPillars({ pillarenv }))
+      roots.get(scope)?.push({ pid, name, tick });
+  return roots;
+}
+
+/** Whether a scope has changed in a pillar that takes part in a reference. It may have, if a side is not known. */
+function mayBreak({ targets, referrers }: Graph, ...sides: Both<readonly Version[] | undefined>): boolean {
+  const [before, after] = both(sides, (versions) =>
+    versions
+      ?.filter(({ name }) => name === MERGE_OPTIONS || targets.has(name) || referrers.has(name))
+      .map(({ pid, tick }) => `${pid}@${tick}`)
+      .sort()
+      .join(),
+  );
+  return before === undefined || before !== after;
 }
 
 /** Whether every minion with the same memberships as before still has the same scopes. */
