@@ -1,3 +1,8 @@
+import path from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
+import { waitFor } from '../../support/wait-for.ts';
 import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { interleave } from '../measure.ts';
 import { type BenchStack, type BenchStore, startBenchStack } from '../parts/bench-stack.ts';
@@ -9,12 +14,15 @@ const MINIONS = { small: 500, usual: 5000, large: 100_000 };
 const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
 /** How much more an operation may grow than its job needs. */
 const MARGIN = 1.5;
+const IDLE = { duringMs: 2000, usedMs: 200, limitMs: 600_000 };
 
 /** Compares the CPU time of everyday operations in two estates that differ only in size. */
 export const growth: Figure = {
   name: 'growth',
   about: 'everyday operations with 500 and 5,000 minions, on both stores (--large: 100,000, on SQLite)',
   async measure(options) {
+    // Starting the CLI from its sources would take longer than a search of the audit log.
+    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
     const rows: Row[] = [];
     for (const store of options.large ? (['sqlite'] as const) : (['sqlite', 'mongo'] as const))
       rows.push(...(await rowsOrNone(store, options, () => compareSizes(store, options))));
@@ -79,5 +87,14 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
     }
     return { ms: ms / runs };
   };
-  return (await prepareOperations(bench, shape)).map((one) => ({ ...one, trial: () => repeat(one) }));
+  const operations = await prepareOperations(bench, shape);
+  // The background jobs are still catching up with the new estate, which would be charged to the first operations.
+  await bench.api.call('GET', '/health');
+  const isIdle = async () => {
+    const beforeMs = usedMs();
+    await sleep(IDLE.duringMs);
+    return usedMs() - beforeMs < IDLE.usedMs;
+  };
+  await waitFor('the background jobs', isIdle, { limitMs: IDLE.limitMs });
+  return operations.map((one) => ({ ...one, trial: () => repeat(one) }));
 }

@@ -1,7 +1,9 @@
 // The operations of the `growth` figure. They use only the HTTP API and the CLI, so they also run on earlier releases.
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { promisify } from 'node:util';
+import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { programOf } from '../../support/bundles.ts';
@@ -46,6 +48,7 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
     protected: await inRole(0, 'service0_1'),
     own: await find({ scopes: [`minion_id:${member};master:${MASTER}`] }, 'network'),
     base: await find({ scopes: ['base'] }, 'base_0'),
+    reference: await find({ scopes: ['base'] }, 'location'),
   };
   let revision = 1;
   const write = (pid: string | undefined, headers = {}, query = '') =>
@@ -74,7 +77,9 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
     await ask(`PUT /masters/${MASTER}/minions/${id}`, { collections: [] }, NEW);
   };
   const rule = () => ({ field: 'roles', op: 'in', values: ['role-2', `unused-${++revision}`] });
+  const location = () => ({ site: { '!ref': 'colonnade:grains:site' }, revision: ++revision });
   const health = () => ask('GET /health');
+  const pull = () => download('/estate-files');
   const since = new Date().toISOString();
   const findRecent = ['audit', 'find', '--log', stack.auditLog, '--since', since];
   const ofMember = `master=${MASTER}&minion_id=${member}`;
@@ -103,17 +108,21 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
       needs: 'every inventory',
       run: () => ask('POST /collections/role-2/rule/preview', { rule: rule() }),
     },
-    // Only slow operations come after this one, because a background job then checks all memberships twice.
+    {
+      what: '`health` after a write to a plain value in `base`',
+      prepare: () => protect(false).then(() => write(pids.base)),
+      run: health,
+    },
+    // Only slow operations come after this one, because a background job then checks the rule once more.
     {
       what: 'changing one rule',
       needs: 'every inventory',
-      prepare: () => protect(false),
       run: () => ask('PUT /collections/role-2/rule', rule(), ANY),
     },
     {
-      what: '`health` after a write to `base`',
+      what: '`health` after a write to a reference in `base`',
       needs: 'every minion',
-      prepare: () => write(pids.base),
+      prepare: () => ask(`PUT /pillars/${pids.reference}/outline?force=true`, { outline: location() }, ANY),
       run: health,
     },
     {
@@ -122,7 +131,14 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
       prepare: () => protect(true),
       run: () => write(pids.base, {}, '?propose=true').then(approveAndApply),
     },
-    { what: "`pull`, the server's part", needs: 'every record', run: () => download('/estate-files') },
+    // Each minion has a pillar, so an estate of this size must be split over several repositories.
+    shape.minions < LIMITS.importRecords
+      ? { what: "`pull`, the server's part", needs: 'every record', run: pull }
+      : {
+          what: `\`pull\`, until it is refused at its limit of ${LIMITS.importRecords.toLocaleString('en')} records`,
+          needs: 'every record',
+          run: () => assert.rejects(pull(), { code: 'too_large' }),
+        },
     { what: '`export`', needs: 'every record', run: () => download('/export?format=json') },
   ];
 }
