@@ -9,39 +9,56 @@ const ADVICE: Readonly<Record<string, string>> = {
   Sentinel: 'Without a majority of the Sentinels, a failed Redis is not replaced.',
 };
 
-/** Lists each member once. It has a fault if any process sees one. */
-export function listMembers(vitals: readonly Observer[]): Member[] {
-  const all = vitals.flatMap(({ members = [] }) => members);
-  return Array.from(
-    Map.groupBy(all, ({ kind, address }) => `${kind} ${address}`).values(),
-    (views) => views.find(({ fault }) => fault !== null) ?? (views[0] as Member),
-  ).sort((a, b) => a.kind.localeCompare(b.kind) || a.address.localeCompare(b.address));
+/** One member, with the hosts that see it working and those that see its `fault`. */
+type Views = Member & { working: string[]; failing: string[] };
+
+function collectViews(vitals: readonly Observer[]): Views[] {
+  const all = vitals.flatMap(({ host, members = [] }) => members.map((member) => ({ host, member })));
+  const byMember = Map.groupBy(all, ({ member }) => `${member.kind} ${member.address}`);
+  return Array.from(byMember.values(), (views) => {
+    const faults = views.filter(({ member }) => member.fault !== null);
+    const hostsOf = (some: typeof views) => [...new Set(some.map(({ host }) => host))].sort();
+    return {
+      ...((faults[0] ?? views[0])?.member as Member),
+      working: hostsOf(views.filter(({ member }) => member.fault === null)),
+      failing: hostsOf(faults),
+    };
+  }).sort((a, b) => a.kind.localeCompare(b.kind) || a.address.localeCompare(b.address));
 }
 
-/** Reports each member of MongoDB, Redis or Sentinel that does not work. A lone server has the `service` check. */
+/** If most hosts see a member working, then the fault is in a path, and the member still counts toward a majority. */
+const works = ({ working, failing }: Views): boolean => working.length > failing.length;
+
+/** Lists each member once, with its fault unless it works for most hosts. */
+export function listMembers(vitals: readonly Observer[]): Member[] {
+  return collectViews(vitals).map((one) => ({
+    kind: one.kind,
+    address: one.address,
+    fault: works(one) ? null : one.fault,
+  }));
+}
+
+/**
+ * Reports each member of MongoDB, Redis or Sentinel that does not work for some host. A lone server has the `service`
+ * check.
+ */
 export function judgeMembers(vitals: readonly Observer[]): Finding[] {
-  const members = listMembers(vitals);
-  return members.flatMap(({ kind, address, fault }): Finding[] => {
+  const members = collectViews(vitals);
+  return members.flatMap((member): Finding[] => {
+    const { kind, address, fault } = member;
     const peers = members.filter((one) => one.kind === kind);
     if (fault === null || (kind === 'MongoDB' && peers.length === 1)) return [];
-    const working = peers.filter((one) => one.fault === null).length;
+    const working = peers.filter(works).length;
     // Redis needs no majority, and its list can include replicas that were removed long ago.
     const tooFew = kind === 'Redis' ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
-    const hostsThat = (seeIt: boolean) => {
-      const isIt = (one: Member) =>
-        one.kind === kind && one.address === address && (one.fault === null) === seeIt;
-      return [...new Set(vitals.filter((one) => one.members?.some(isIt)).map(({ host }) => host))]
-        .sort()
-        .join(', ');
-    };
     const remedy =
-      hostsThat(true) === ''
+      member.working.length === 0
         ? 'Check its log and its disk, then start it, or restart it if it is frozen.'
-        : `It works from ${hostsThat(true)} but not from ${hostsThat(false)}, so check the network between those hosts.`;
+        : `It works from ${member.working.join(', ')} but not from ${member.failing.join(', ')}, so check the network between those hosts.`;
     const problem = {
       urgency: working > tooFew ? 'soon' : 'now',
       title: `The ${kind} member ${address} ${fault}`,
-      detail: [`Working members: ${working} of ${peers.length}.`, remedy, ADVICE[kind]]
+      detail: [`Working members: ${working} of ${peers.length}.`, remedy, !works(member) && ADVICE[kind]]
         .filter(Boolean)
         .join(' '),
     } as const;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Finding, listProblems, unanswering, type Vitals, withUnknowns } from '@colonnade/contracts';
-import { judgeMembers } from './judge-members.ts';
+import { judgeMembers, listMembers } from './judge-members.ts';
 import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
 
 const told = (findings: readonly Finding[]) =>
@@ -89,6 +89,12 @@ test('a member that only one host cannot reach points to the network, and a lost
   const [cut, ...others] = listProblems(judgeMembers([view('a', 'b'), view('c')]));
   assert.deepEqual([cut?.urgency, others], ['soon', []]);
   assert.match(cut?.detail ?? '', /works from c but not from a/u);
+  const brokenPath = [view('a', 'c'), view('b'), view('c', 'a')];
+  assert.deepEqual(told(judgeMembers(brokenPath)), [
+    'soon: The MongoDB member a does not answer',
+    'soon: The MongoDB member c does not answer',
+  ]);
+  assert.deepEqual(listMembers(brokenPath), view('b').members);
   assert.deepEqual(told(judgeMembers([view('a', 'b', 'c')])), [
     'now: The MongoDB member b does not answer',
     'now: The MongoDB member c does not answer',
