@@ -64,6 +64,7 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
         await a.sh(FILL);
         await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, PATIENTLY);
         await untilSteady();
+        await site.operator.refused('colonnade deploy apply', /does not work, and the disk of \S+ is full/u);
       } finally {
         await a.sh(FREE);
       }

@@ -1,4 +1,5 @@
 // Starts, reloads and restarts processes in an order that keeps the installation working.
+import { requireRoom } from './hosts/checks.ts';
 import { install, isRunning, readLog, restart, wantedOf } from './hosts/install.ts';
 import { findInstalled, type Installed } from './hosts/installed.ts';
 import type { Release } from './hosts/release.ts';
@@ -21,7 +22,7 @@ const RECOVERY_MS = 45_000;
 
 /**
  * Starts all stopped processes at once, then replaces the running ones one at a time to preserve a majority.
- * @throws ColonnadeError `unavailable` for the first process that does not become ready
+ * @throws ColonnadeError `unavailable` for the first process that does not become ready, or whose disk is full
  */
 export async function rollOut(
   site: Installation,
@@ -31,6 +32,7 @@ export async function rollOut(
 ): Promise<void> {
   const all = reachable(site, instances);
   const unready = await select(all, async (one) => !(await isWorking(site, one)));
+  for (const one of unready) if (isNats(one.part) || one.part === 'mongodb') await requireRoom(site, one);
   // Only a restart needs a second look. Everything else that is unready is simply started, or waited for.
   const suspects = await select(
     unready,

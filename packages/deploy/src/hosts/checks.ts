@@ -1,11 +1,14 @@
 import { once } from 'node:events';
-import { HEALTH_CHECKS } from '@colonnade/contracts';
-import { type Installation, partsOn, stateDir } from '../installation.ts';
+import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
+import { type Installation, type Instance, partsOn, stateDir } from '../installation.ts';
 import type { Finding } from '../look.ts';
-import { configDir } from '../parts.ts';
+import { configDir, type Part } from '../parts.ts';
 import { messageOf } from '../text.ts';
 import { runtimeOf } from './install.ts';
 import { runOn, startOn } from './shell.ts';
+
+/** A full disk often has a little space, because processes keep deleting their unfinished files. */
+const FULL_BYTES = 4 * 2 ** 20;
 
 /** @throws Error if the host's clock differs from ours by too much */
 export async function checkClock(site: Installation, host: string): Promise<string> {
@@ -27,18 +30,29 @@ export async function checkClock(site: Installation, host: string): Promise<stri
 
 /** @throws Error if a state folder has less than 2 GiB free */
 export async function checkDisk(site: Installation, host: string): Promise<string> {
-  const dirs = partsOn(site, host).map((part) => stateDir(site, part));
-  const least = await runOn(
-    site,
-    host,
-    `df -k --output=avail,file ${dirs.join(' ')} | sed 1d | sort -n | head -n 1`,
+  const fullest = await findFullest(site, host, partsOn(site, host));
+  if (fullest === undefined) throw new Error('nothing is installed: run "colonnade deploy apply"');
+  const gib = fullest.freeBytes / 2 ** 30;
+  if (fullest.freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
+  throw new Error(`only ${gib.toFixed(1)} GiB free for ${fullest.dir}`);
+}
+
+/** @throws ColonnadeError `unavailable` if the process's disk is full, because no restart would help */
+export async function requireRoom(site: Installation, { part, host }: Instance): Promise<void> {
+  const fullest = await findFullest(site, host, [part]);
+  if (fullest === undefined || fullest.freeBytes >= FULL_BYTES) return;
+  throw new ColonnadeError(
+    'unavailable',
+    `${part} on ${host} does not work, and the disk of ${fullest.dir} is full. Free some space, then apply again`,
   );
-  const [kib, dir] = least.split(/\s+/u);
-  const gib = Number(kib) / 2 ** 20;
-  if (gib * 2 ** 30 >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
-  throw new Error(
-    dir ? `only ${gib.toFixed(1)} GiB free for ${dir}` : 'nothing is installed: run "colonnade deploy apply"',
-  );
+}
+
+/** Finds the state folder with the least free space, among those that exist. */
+async function findFullest(site: Installation, host: string, parts: readonly Part[]) {
+  const dirs = parts.map((part) => stateDir(site, part));
+  const script = `df -k --output=avail,file ${dirs.join(' ')} | sed 1d | sort -n | head -n 1`;
+  const [kib, dir] = (await runOn(site, host, script)).split(/\s+/u);
+  return dir ? { dir, freeBytes: Number(kib) * 1024 } : undefined;
 }
 
 /** @throws Error if any account but the part's own can read its secrets or state */
