@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { StatementSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../test/support/temp.ts';
+import { putToken } from './adapter-suite/harness.ts';
 
 const TASKS = 40;
 const written = { by: 'ann', atMs: 1, events: [] };
@@ -62,4 +64,22 @@ test('finds a task that was cached as missing once it is created', async () => {
   for (let i = 0; i < 2500; i += 1) assert.equal(await store.getTask(`none-${i}`), undefined);
   await make(store, 'none-7');
   assert.equal((await store.getTask('none-7'))?.id, 'none-7');
+});
+
+test('remembers a token until any store writes, so a deleted one is gone at once', async (t) => {
+  await using dir = await tempDir('kept');
+  const file = path.join(dir.path, 'estate.sqlite');
+  await using store = await openSqliteStore({ path: file });
+  await using other = await openSqliteStore({ path: file });
+  assert.equal(await store.getToken('ci'), undefined);
+  const { clock } = await other.write({ ...written, mutations: [putToken('ci')] });
+  assert.equal((await store.getToken('ci'))?.sub, 'ada');
+
+  const all = t.mock.method(StatementSync.prototype, 'all');
+  assert.equal((await store.getToken('ci'))?.sub, 'ada');
+  assert.equal(all.mock.callCount(), 0);
+
+  await other.write({ ...written, mutations: [{ kind: 'token.delete', id: 'ci', expect: clock.tick }] });
+  assert.equal(await store.getToken('ci'), undefined);
+  assert.equal(all.mock.callCount(), 1);
 });
