@@ -48,7 +48,7 @@ export async function* findEvents(
   const latest = sinceMs === undefined ? {} : await readLatestTimes(namesOf(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    if (sinceMs !== undefined && (await isOlder(part.log, latest, sinceMs))) continue;
+    if (sinceMs !== undefined && (await isOlder(part, latest, sinceMs))) continue;
     const old = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
     if (old === 'all') continue;
     for await (const { record, bytes } of readVouched(part, onSkipped, old)) {

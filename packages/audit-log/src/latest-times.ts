@@ -5,11 +5,11 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError, decode, encodeText } from '@colonnade/contracts';
 import { z } from 'zod';
-import { type FileNames, isUnreadable } from './files.ts';
+import { type FileNames, isUnreadable, type LogPart } from './files.ts';
 import { findTimestamp } from './old-lines.ts';
-import { lastBefore } from './position.ts';
+import { lastRecord } from './position.ts';
 
-/** The latest time at which a record of a file is dated or was stored, in epoch milliseconds, by `versionOf` the file. */
+/** The latest time at which a record of a file is dated, in epoch milliseconds, by `versionOf` the file. */
 type LatestTimes = Readonly<Record<string, number>>;
 
 const FORMAT = 'colonnade-audit-times/1';
@@ -34,9 +34,19 @@ export async function readLatestTimes({ times }: FileNames): Promise<LatestTimes
   }
 }
 
-/** Whether the cache shows that all records of a file are older. It leaves a missing file for its reader to report. */
-export async function isOlder(log: string, times: LatestTimes, sinceMs: number): Promise<boolean> {
-  return existsSync(log) && (times[await versionOf(log)] ?? UNKNOWN_MS) < sinceMs;
+/**
+ * Whether all records of a file are dated and were stored earlier. The journal must agree, because nothing verifies the
+ * cache. A missing file is left for its reader to report.
+ */
+export async function isOlder(
+  { log, journal }: LogPart & { log: string },
+  times: LatestTimes,
+  sinceMs: number,
+): Promise<boolean> {
+  if (journal === undefined || !existsSync(log)) return false;
+  if ((times[await versionOf(log)] ?? UNKNOWN_MS) >= sinceMs) return false;
+  const last = await lastRecord(journal);
+  return last !== undefined && last.storedAtNs < sinceMs * 1e6;
 }
 
 /** Reads the rotated files that the cache lacks. Returns its new content, or undefined if it lacks none. */
@@ -46,20 +56,18 @@ export async function completeLatestTimes(
 ): Promise<string | undefined> {
   const known = await readLatestTimes(names);
   const latest: Record<string, number> = {};
-  for (const { gz, log = gz, journal } of await names.list()) {
-    if (log === undefined || journal === undefined) continue;
+  for (const { gz, log = gz } of await names.list()) {
+    if (log === undefined) continue;
     const version = await versionOf(log);
-    if (version in known || !signal.aborted)
-      latest[version] = known[version] ?? (await findLatest(log, journal));
+    if (version in known || !signal.aborted) latest[version] = known[version] ?? (await findLatest(log));
   }
   const isComplete = Object.keys(latest).every((version) => version in known);
   return isComplete ? undefined : encodeText(zCache, { format: FORMAT, latest_ms: latest });
 }
 
-async function findLatest(log: string, journal: string): Promise<number> {
+async function findLatest(log: string): Promise<number> {
   try {
-    const { storedAtNs = 0n } = (await lastBefore(journal, () => true)) ?? {};
-    let latestMs = Number(storedAtNs / 1_000_000n);
+    let latestMs = 0;
     const unusual = await findTimestamp(log, (timeMs) => {
       if (timeMs > latestMs) latestMs = timeMs;
       return false;

@@ -4,6 +4,9 @@ import type { StreamPosition as Position } from '@colonnade/contracts';
 import { listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
+/** Enough for about ten records. */
+const END_BYTES = 1024;
+
 /** A byte offset in a journal. */
 export type Place = { journal: string; offset: number };
 
@@ -109,6 +112,12 @@ export async function lastStoredMs(logPath: string): Promise<number> {
     if (last) return Number(last.storedAtNs / 1_000_000n);
   }
   return 0;
+}
+
+/** Reads only the end of a journal, so it returns undefined if that holds nothing but gap records or damage. */
+export async function lastRecord(journal: string): Promise<PlacedRecord | undefined> {
+  const { size } = await stat(journal);
+  return (await Array.fromAsync(readFrom(journal, size - END_BYTES))).at(-1);
 }
 
 export async function firstFrom(journal: string, from: number): Promise<PlacedRecord | undefined> {

@@ -124,3 +124,10 @@ test('it finds a record from a fast clock in a file that was rotated long before
     assert.equal((await find(log, { since: timeOf(170) })).found[0]?.event.auditID, '1');
   }
 });
+
+test('a cache with wrong times cannot hide the records that were stored since', async () => {
+  await using log = await openRotated();
+  await edit(log.names.times, (text) => text.replace(/:[\d.]+\}/u, ':1.0}'));
+  assert.match(await readFile(log.names.times, 'utf8'), /:1\.0\}/u);
+  assert.equal((await find(log, { since: timeOf(100) })).found[0]?.event.auditID, '100');
+});
