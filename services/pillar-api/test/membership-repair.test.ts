@@ -42,6 +42,8 @@ async function openRepair(t: TestContext) {
     return { byRule: minions.map((one) => one?.byRule?.join() ?? ''), read: read.splice(0) };
   };
   assert.deepEqual((await run()).byRule, ['', 'db', 'db']);
+  // Let it see its own writes.
+  await run();
   return { write, submit, run, ask: repair.ask };
 }
 
@@ -59,6 +61,12 @@ test('it finishes a rule that was set, changed, changed back or removed', async 
   assert.deepEqual((await run()).byRule, ['', 'db,web', 'db,web']);
   await write([rule('db', undefined)]);
   assert.deepEqual((await run()).byRule, ['', 'web', 'web']);
+});
+
+test('it finishes an import that wrote one rule, and a minion that only another rule concerns', async (t) => {
+  const { write, run } = await openRepair(t);
+  await write([rule('web', 'nyc'), tell('a.example', { site: 'ams' })]);
+  assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);
 });
 
 test('a minute after a rule change, it checks only the minions that were written since', async (t) => {
@@ -79,6 +87,7 @@ test('another rule change does not make it forget the minions that were written 
   await write([rule('web', 'nyc')]);
   await run();
   await write([tell('a.example', { site: 'nyc' })]);
+  await run();
   await write([rule('db', undefined)]);
   assert.deepEqual((await run()).byRule, ['web', '', '']);
 });

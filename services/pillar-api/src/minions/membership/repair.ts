@@ -15,8 +15,8 @@ type Collections = readonly CollectionRecord[];
 
 /**
  * Completes rule-based memberships that a write left unfinished, whether in this process or in one that crashed. It
- * checks all minions at startup and when asked. After a rule has changed, it checks the minions that this rule concerns,
- * and later those that have been written since.
+ * checks all minions at startup and when asked. After a rule has changed, it checks the minions that this rule concerns
+ * or that were written along with it, and later those that have been written since.
  */
 export function createMembershipRepair(estate: Estate, onRepaired: (changed: number) => void) {
   const { store } = estate;
@@ -31,7 +31,7 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
     const reruled = findReruled(seen?.collections ?? collections, collections);
     const isDue = secondPass !== undefined && secondPass.dueAtMs <= Date.now();
     if (checksAll || reruled.size > 0 || isDue) {
-      const written = checksAll ? undefined : secondPass ? await findWritten(store, secondPass.since) : [];
+      const written = checksAll ? undefined : await findWritten(store, secondPass?.since ?? seen?.clock);
       const keys = written && [
         ...new Set([...written, ...(await findUnsettled(store, collections, reruled))]),
       ];
