@@ -416,6 +416,6 @@ test('health rechecks all minions after any change to base that can break a refe
   assert.equal(await titleAfter(update(ofGrain, fromPlain({}))), undefined);
   // This write lands after the check has read the changed keys, but before it reads the pillars.
   meanwhile.push(update(pillars[0], fromPlain({})));
-  await titleAfter(create('base', 'motd', 1));
+  await titleAfter(place('db', undefined, 'absent'));
   assert.equal((await examine())[0]?.problem?.title, broken);
 });
