@@ -1,10 +1,18 @@
 // Starts, reloads and restarts processes in an order that keeps the installation working.
-import { requireRoom } from './hosts/checks.ts';
+import { ColonnadeError } from '@colonnade/contracts';
+import { hasFullDisk } from './hosts/checks.ts';
 import { install, isRunning, readLog, restart, wantedOf } from './hosts/install.ts';
 import { findInstalled, type Installed } from './hosts/installed.ts';
 import type { Release } from './hosts/release.ts';
 import { update } from './hosts/update.ts';
-import { type Installation, type Instance, instancesOf, nameOf, reachable } from './installation.ts';
+import {
+  type Installation,
+  type Instance,
+  instancesOf,
+  nameOf,
+  reachable,
+  stateDir,
+} from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
 import { retry, tryFor } from './retry.ts';
 import { canReachNats, checkStoring } from './servers/nats.ts';
@@ -31,8 +39,10 @@ export async function rollOut(
   onceStarted?: () => Promise<void>,
 ): Promise<void> {
   const all = reachable(site, instances);
-  const unready = await select(all, async (one) => !(await isWorking(site, one)));
-  for (const one of unready) if (isNats(one.part) || one.part === 'mongodb') await requireRoom(site, one);
+  const failing = await select(all, async (one) => !(await isWorking(site, one)));
+  const servers = failing.filter(({ part }) => isNats(part) || part === 'mongodb');
+  const full = await select(servers, (one) => hasFullDisk(site, one));
+  const unready = failing.filter((one) => !full.includes(one));
   // Only a restart needs a second look. Everything else that is unready is simply started, or waited for.
   const suspects = await select(
     unready,
@@ -44,6 +54,8 @@ export async function rollOut(
   const stopped = unready.filter((one) => !suspects.includes(one));
   await startTogether(site, stopped, rollout.release);
   const stuck = await restartStuck(site, suspects, rollout);
+  // No restart helps a full disk, but the other processes come first, because a majority may depend on them.
+  if (full[0] !== undefined) throw fullDiskError(site, full[0]);
   await onceStarted?.();
   const started = [...stopped, ...stuck];
   for (const instance of started) await untilReady(site, instance);
@@ -60,6 +72,14 @@ export async function untilReady(site: Installation, instance: Instance): Promis
     describe(instance),
     () => probe(site, instance),
     async () => `. Its log: ${await readLog(site, instance)}`,
+  );
+}
+
+function fullDiskError(site: Installation, instance: Instance): ColonnadeError {
+  const why = `the disk of ${stateDir(site, instance.part)} is full`;
+  return new ColonnadeError(
+    'unavailable',
+    `${describe(instance)} does not work, and ${why}. Free some space, then apply again`,
   );
 }
 

@@ -9,13 +9,21 @@ import { wantedOf } from '../src/hosts/install.ts';
 import { type Instance, openInstallation } from '../src/installation.ts';
 import { rollOut } from '../src/roll-out.ts';
 
-/** Rolls out to a host where NATS is running and up to date, but cannot be reached. Stops at the first message. */
-async function rollOutUnreachableNats(t: TestContext, freeKib: number, said: string[]): Promise<void> {
+/**
+ * Rolls out to hosts where NATS is running and up to date, but cannot be reached. Stops at the first message.
+ * @param freeKib the free space on each host. All hosts must be names for 127.0.0.1
+ */
+async function rollOutUnreachableNats(
+  t: TestContext,
+  freeKib: Record<string, number>,
+  said: string[],
+): Promise<void> {
   await using dir = await tempDir('roll-out');
   await using firewall = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(firewall, 'listening');
+  const disks = Object.entries(freeKib).map(([host, kib]) => `*${host}*'df -k'*) echo ${kib} /data/nats ;;`);
   const ssh = `#!/bin/sh
-case "$*" in *is-active*) echo yes ;; *'df -k'*) echo ${freeKib} /data/nats ;; *) cat >/dev/null ;; esac\n`;
+case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; esac\n`;
   await writeFile(path.join(dir.path, 'ssh'), ssh, { mode: 0o755 });
   const { PATH } = process.env;
   process.env.PATH = `${dir.path}:${PATH}`;
@@ -28,25 +36,27 @@ case "$*" in *is-active*) echo yes ;; *'df -k'*) echo ${freeKib} /data/nats ;; *
     stop.abort();
   };
   const site = openInstallation(file, { say, signal: stop.signal, version: '0.0.0', createSecrets: true });
-  const nats: Instance = { part: 'nats', host: '127.0.0.1' };
+  const servers = Object.keys(freeKib).map((host): Instance => ({ part: 'nats', host }));
   const release = { folder: '/opt/colonnade/test' };
-  const { files, wanted } = wantedOf(site, nats, release);
-  const installed = [{ ...nats, files, started: wanted }];
+  const installed = servers.map((nats) => {
+    const { files, wanted } = wantedOf(site, nats, release);
+    return { ...nats, files, started: wanted };
+  });
   // With a new credential, a restart would come without a wait.
-  await rollOut(site, [nats], { release, installed, replacesCredentials: true });
+  await rollOut(site, servers, { release, installed, replacesCredentials: true });
 }
 
 test('an unchanged NATS server is not restarted just because this machine cannot connect to it', async (t) => {
   const said: string[] = [];
-  await assert.rejects(rollOutUnreachableNats(t, 2 ** 20, said), { name: 'AbortError' });
+  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 2 ** 20 }, said), { name: 'AbortError' });
   assert.deepEqual(said, ['127.0.0.1: starting or waiting for nats']);
 });
 
-test('a server whose disk is full is neither restarted nor waited for', async (t) => {
+test('a server whose disk is full is neither restarted nor waited for, but the others are started', async (t) => {
   const said: string[] = [];
-  await assert.rejects(rollOutUnreachableNats(t, 0, said), {
+  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 0, localhost: 2 ** 20 }, said), {
     code: 'unavailable',
-    message: /^nats on 127\.0\.0\.1 does not work, and the disk of \/data\/nats is full/u,
+    message: /^nats on 127\.0\.0\.1 does not work, and the disk of \S+nats is full/u,
   });
-  assert.deepEqual(said, []);
+  assert.deepEqual(said, ['localhost: starting or waiting for nats']);
 });

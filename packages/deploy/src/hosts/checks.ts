@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
+import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { type Installation, type Instance, partsOn, stateDir } from '../installation.ts';
 import type { Finding } from '../look.ts';
 import { configDir, type Part } from '../parts.ts';
@@ -37,14 +37,9 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
   throw new Error(`only ${gib.toFixed(1)} GiB free for ${fullest.dir}`);
 }
 
-/** @throws ColonnadeError `unavailable` if the process's disk is full, because no restart would help */
-export async function requireRoom(site: Installation, { part, host }: Instance): Promise<void> {
+export async function hasFullDisk(site: Installation, { part, host }: Instance): Promise<boolean> {
   const fullest = await findFullest(site, host, [part]);
-  if (fullest === undefined || fullest.freeBytes >= FULL_BYTES) return;
-  throw new ColonnadeError(
-    'unavailable',
-    `${part} on ${host} does not work, and the disk of ${fullest.dir} is full. Free some space, then apply again`,
-  );
+  return fullest !== undefined && fullest.freeBytes < FULL_BYTES;
 }
 
 /** Finds the state folder with the least free space, among those that exist. */
