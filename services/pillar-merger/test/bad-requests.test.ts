@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import {
   BRIDGE_GROUP,
@@ -226,17 +227,24 @@ test('a reply is canonical and matches the schema', async () => {
 
 test('MONITOR shows the token and the values of a plain master, and neither of a sealed one', async () => {
   const watch = async (client: TestMaster['client']): Promise<string> => {
-    const monitor = await world.admin.monitor();
+    // ioredis's `monitor()` fails if another client's command arrives in the same packet as the "OK".
+    const { host, port, adminUser, adminPassword } = world.redis;
+    const monitor = connect(port, host).setEncoding('utf8');
     try {
-      const commands: string[] = [];
-      monitor.on('monitor', (_time, words: string[]) => commands.push(words.join(' ')));
+      let commands = '';
+      monitor.on('data', (text) => {
+        commands += text;
+      });
+      monitor.write(`AUTH ${adminUser} ${adminPassword}\r\nMONITOR\r\n`);
+      await waitFor('MONITOR to start', () => commands.startsWith('+OK\r\n+OK\r\n'));
       const reply = await client.ask({ minionId: 'db-1', pillarenv: 'auto' });
       assert.deepEqual(outcomeOf(reply), { role: 'none', password: 'of db-1' });
-      const stored = `RPUSH ${bridgeReplyKey('salt-1', reply.id)}`;
-      await waitFor('the reply in MONITOR', () => commands.some((command) => command.startsWith(stored)));
-      return commands.join('\n');
+      const stored = `"RPUSH" "${bridgeReplyKey('salt-1', reply.id)}"`;
+      const hasWholeLine = () => commands.includes(stored) && commands.endsWith('\r\n');
+      await waitFor('the reply in MONITOR', hasWholeLine);
+      return commands;
     } finally {
-      monitor.disconnect();
+      monitor.destroy();
     }
   };
   const hidden = [master.token, 'of db-1', 'minion_id'];
