@@ -338,7 +338,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   const nkeySeed = seedOf('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
-    { name: 'hook-runner', version: '0.4.0', description: 'leads too' },
+    { name: 'hook-runner', version: '0.5.0', description: 'leads too' },
     [],
   );
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);

@@ -65,7 +65,7 @@ test("the README's terminal commands run as written alongside npm start", {
     const script = await linesOfReadme();
     const { stdout } = await promisify(execFile)('sh', ['-e', '-c', script], { cwd: dir.path, env });
     assert.match(stdout, /name +greeting[\s\S]*good morning/u);
-    assert.match(stdout, /pillar-api +0\.4\.0/u);
+    assert.match(stdout, /pillar-api +0\.5\.0/u);
   } finally {
     started.kill('SIGTERM');
     await ended;

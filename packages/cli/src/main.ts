@@ -2,7 +2,7 @@ import { configureProxy } from './host/proxy.ts';
 import { run } from './run.ts';
 
 /** The CLI's version is the same as the repository's. */
-const VERSION = '0.4.0';
+const VERSION = '0.5.0';
 
 void configureProxy(process.env).then(async () => {
   const code = await run(process.argv.slice(2), process.env, VERSION);

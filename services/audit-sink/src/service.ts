@@ -32,7 +32,7 @@ export type AuditSinkDeps = { logger: Logger };
 
 const SERVICE = {
   name: 'audit-sink',
-  version: '0.4.0',
+  version: '0.5.0',
   description: 'Writes the audit stream into a log, and sends it to a webhook.',
 } as const;
 const MEGABYTE = 1024 * 1024;

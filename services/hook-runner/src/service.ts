@@ -164,7 +164,7 @@ function serve(
     failed_events: store.retries.count(),
   });
   return bus.serve(
-    { name: 'hook-runner', version: '0.4.0', description, readVitals, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: '0.5.0', description, readVitals, onHandled: telemetry.handled },
     routes.map((one) => onlyWhileLeading(one, isHeld)),
   );
 }

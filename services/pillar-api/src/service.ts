@@ -68,7 +68,7 @@ import { createTaskIdentities } from './tasks/task-identities.ts';
 import { createTaskStates } from './tasks/task-states.ts';
 import { createEvents } from './telemetry.ts';
 
-const SERVICE = { name: 'pillar-api', version: '0.4.0', description: 'Owns the estate; HTTP' } as const;
+const SERVICE = { name: 'pillar-api', version: '0.5.0', description: 'Owns the estate; HTTP' } as const;
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
   const place = placeOf(config);

@@ -287,7 +287,7 @@ function serveBus(
   return bus.serve(
     {
       name: 'pillar-merger',
-      version: '0.4.0',
+      version: '0.5.0',
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
       readVitals,
       fitness,

@@ -32,7 +32,7 @@ export type TlsRotatorDeps = { logger: Logger };
 const LEASE_NAME = 'tls-rotator';
 const SERVICE = {
   name: 'tls-rotator',
-  version: '0.4.0',
+  version: '0.5.0',
   description: 'Rotates the TLS material of a Kubernetes ingress.',
   // Keep this low, because each plan inspects every node over SSH.
   maxInFlight: 8,

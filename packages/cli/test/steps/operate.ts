@@ -38,7 +38,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'status',
     args: () => [],
-    shows: /audit-sink +0\.4\.0[\s\S]*pillar-api +0\.4\.0[\s\S]*AUDIT[\s\S]*AUDIT\/file +\d+/,
+    shows: /audit-sink +0\.5\.0[\s\S]*pillar-api +0\.5\.0[\s\S]*AUDIT[\s\S]*AUDIT\/file +\d+/,
     reads: true,
   },
   {
