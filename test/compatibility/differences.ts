@@ -105,4 +105,19 @@ export const DIFFERENCES: readonly Difference[] = [
       },
     ],
   },
+  {
+    reason: 'No behavior changed. The released test and page spell out the version that `status` prints.',
+    tests: [
+      {
+        file: 'packages/cli/test/commands-operate.long.test.ts',
+        name: 'in a pipe > status',
+        error: /audit-sink +0\.5\.0.*pillar-api +0\.5\.0.*AUDIT.*AUDIT\/file +\d+/su,
+      },
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'upgrade.md',
+        error: /exit code 0:\nSERVICE +VERSION +STARTED .*\n(?:[a-z-]+ +0\.5\.0 .*\n){5}/u,
+      },
+    ],
+  },
 ];
