@@ -120,4 +120,15 @@ export const DIFFERENCES: readonly Difference[] = [
       },
     ],
   },
+  {
+    reason:
+      '`key rotate` says when the new version takes effect instead of naming its state. Its JSON is the same.',
+    tests: [
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'security/keys.md',
+        error: /exit code 0:\nCreated key version pillars-v2, which takes effect at \d{4}-/u,
+      },
+    ],
+  },
 ];
