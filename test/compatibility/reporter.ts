@@ -12,9 +12,10 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
     if (type === 'test:start') names[data.nesting] = data.name;
     if (type !== 'test:pass' && type !== 'test:fail') continue;
     const name = [...names.slice(0, data.nesting), data.name].join(' > ');
-    const error = type === 'test:fail' ? data.details.error : undefined;
-    // The tests inside report for themselves.
-    if (error && 'failureType' in error && error.failureType === 'subtestsFailed') continue;
+    const failure = type === 'test:fail' ? data.details.error : undefined;
+    // Subtests report their own failures. Their parent still counts as a test that ran.
+    const isInherited = failure && 'failureType' in failure && failure.failureType === 'subtestsFailed';
+    const error = isInherited ? undefined : failure;
     if (data.details.type === 'suite' && !error && !data.skip) continue;
     yield `${JSON.stringify({ name, skip: data.skip, error: error && describe(error.cause ?? error) })}\n`;
   }
