@@ -111,7 +111,7 @@ describe('API servers that reload their authentication configuration', {
     const { nodes: rows } = await plane.cluster.status('common');
     assert.deepEqual(
       rows?.map(({ phase }) => phase),
-      ['RolledBack', 'Done'],
+      ['RolledBack', 'Pending'],
     );
     // Change the source first. Changing only the spec would retry the rejected source with the longer timeout.
     await plane.cluster.setSecret('ingress', plane.newMaterial('after that'));
