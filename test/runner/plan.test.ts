@@ -36,15 +36,16 @@ test('shards split the committed times evenly, and stay the same while results c
   assert.deepEqual(await batchesOf(tree.root, '--shard', '5/5'), []);
 });
 
-test('files with simulated hosts run alone, and earlier failures come last', async () => {
+test('simulated hosts and rolling upgrades run alone, and earlier failures come last', async () => {
   await using tree = await fixtureTree({
     ...emptyFiles('abc'),
     [name('h')]: "import './deploy/hosts.ts';",
     [name('i')]: "import './support/kubeadm/cluster.ts';",
+    [name('j')]: "import './upgrade/rolling.ts';",
     [RESULTS_FILE]: line('a', { outcome: 'failed' }),
   });
-  assert.deepEqual(await batchesOf(tree.root), ['abc', 'h', 'i']);
-  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['bc', 'h', 'i', 'a']);
+  assert.deepEqual(await batchesOf(tree.root), ['abc', 'h', 'i', 'j']);
+  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['bc', 'h', 'i', 'j', 'a']);
 });
 
 test('when results are concatenated, the latest one for a file counts', () => {

@@ -54,9 +54,10 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   }
 
   const secondsOf = forecast(results);
-  // Simulated hosts use the whole machine, and the soak run holds them to real time limits. They come after
-  // the other files, when every build has ended.
-  const runsAlone = (file: string) => suite === 'soak' && hostFiles.has(file);
+  // Simulated hosts and rolling upgrades use the whole machine, and the soak run holds them to real time limits.
+  // They come after the other files, when every build has ended.
+  const demanding = hostFiles.union(usersOf('test/upgrade/rolling.ts'));
+  const runsAlone = (file: string) => suite === 'soak' && demanding.has(file);
   const toBatches = (some: string[]) => [
     some.filter((file) => !runsAlone(file)),
     ...longestFirst(some.filter(runsAlone), secondsOf).map((file) => [file]),
