@@ -10,7 +10,8 @@ import { createRandom } from '../../support/random.ts';
 import { seed } from '../../support/seed.ts';
 import { generatePolicy, generateRequest } from './generate.ts';
 
-const POLICIES = 4500;
+/** Only 3% have an error that Kubernetes locates, and every seed must bring a hundred of those. */
+const POLICIES = 6000;
 const REQUESTS = 8;
 
 type Case = { policy: string; requests: readonly AuditAttributes[] };
