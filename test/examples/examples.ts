@@ -8,7 +8,8 @@ function groupOf(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';
   // The tests in test/newcomer run these examples.
   if (example.startsWith('start ')) return 'inPackage';
-  return /^(?:colonnade )?tls |tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
+  // `health --forget` is refused while tls-rotator runs.
+  return /^(?:colonnade )?tls |(?<!--forget )tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
 }
 
 /**
