@@ -4,6 +4,7 @@ import { cp, mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { encodeTree, pillarAad, rootTarget, zEnc } from '@colonnade/contracts';
 import {
   type EstateReader,
@@ -17,7 +18,7 @@ import { type DeathOrder, killAtEachStep, runKillable } from '../support/die-at.
 import { tempDir } from '../support/temp.ts';
 import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts';
 
-const program = new URL('./fixtures/rewrap-act.ts', import.meta.url).pathname;
+const program = fileURLToPath(new URL('./fixtures/rewrap-act.ts', import.meta.url));
 /** Enough pillars for more than one step of the rewrap, some of them with history. */
 const PILLARS = 130;
 const WITH_PAST = 40;

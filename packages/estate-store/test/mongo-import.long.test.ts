@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, type ImportChange, openMongoStore } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
@@ -117,7 +118,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     await using client = new MongoClient(options.url, options.user === undefined ? {} : { auth });
     const writers = client.db(options.database).collection('colonnade_writers');
     const env = { ...process.env, COLONNADE_TEST_IMPORT: JSON.stringify({ options, rows: ROWS }) };
-    const script = new URL('./mongo-import-writer.ts', import.meta.url).pathname;
+    const script = fileURLToPath(new URL('./mongo-import-writer.ts', import.meta.url));
     const child = spawn(process.execPath, [script], { env, stdio: 'inherit' });
     const inSwitch = { held_until: { $gt: new Date() } };
     assert.deepEqual(await once(child, 'exit'), [null, 'SIGKILL']);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { minionTarget } from '@colonnade/contracts';
 import { apiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { type Document, Long, MongoClient } from 'mongodb';
@@ -10,7 +11,7 @@ import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-sui
 import * as h from './adapter-suite/harness.ts';
 import { leavesOf, recordQueries } from './mongo-queries.ts';
 
-const WRITER = new URL('./suite-writer-mongo.ts', import.meta.url).pathname;
+const WRITER = fileURLToPath(new URL('./suite-writer-mongo.ts', import.meta.url));
 const skip = await skipWithoutMongo();
 
 let mongo: TestMongo | undefined;

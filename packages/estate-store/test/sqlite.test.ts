@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 import { PRELOADS } from './adapter-suite/harness.ts';
 
-const WRITER = new URL('./suite-writer.ts', import.meta.url).pathname;
+const WRITER = fileURLToPath(new URL('./suite-writer.ts', import.meta.url));
 
 async function createHarness(): Promise<EstateHarness> {
   const folder = await mkdtemp(join(tmpdir(), 'colonnade-estate-'));

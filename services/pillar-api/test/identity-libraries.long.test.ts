@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 import { ensureVenv } from '../../../test/support/python.ts';
@@ -28,7 +29,7 @@ describe('identities verified by other libraries using the published keys', () =
   after(() => world[Symbol.asyncDispose]());
 
   const ask = async (tokens: readonly { token: string; audience: string }[]): Promise<[string, string][]> => {
-    const child = spawn(python, [new URL('jose_libraries.py', import.meta.url).pathname]);
+    const child = spawn(python, [fileURLToPath(new URL('jose_libraries.py', import.meta.url))]);
     child.stdin.end(JSON.stringify({ issuer: ISSUER, base: world.api.url.replace(/\/$/u, ''), tokens }));
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
     assert.notEqual(out, '', err);
