@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { startJanitor } from './janitor.ts';
 import { type TempDir, tempDir } from './temp.ts';
 
 const run = promisify(execFile);
@@ -23,10 +24,12 @@ export async function smallDisk(megabytes: number): Promise<SmallDisk> {
   const point = path.join(dir.path, 'mount');
   await mkdir(point);
   await run('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m,mode=0700`, 'tmpfs', point]);
+  const janitor = startJanitor();
+  janitor.defer('umount', '-l', point);
   return {
     path: point,
     async [Symbol.asyncDispose]() {
-      await run('umount', ['-l', point]);
+      await janitor[Symbol.asyncDispose]();
       await dir[Symbol.asyncDispose]();
     },
   };

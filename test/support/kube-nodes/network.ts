@@ -2,8 +2,20 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
+import { startJanitor } from '../janitor.ts';
 
 const run = promisify(execFile);
+
+/** Kills whatever still runs in the namespace `$0`, and removes it along with the control groups of the same name. */
+const REMOVE_NAMESPACE = `for try in $(seq 100); do
+  pids=$(ip netns pids "$0")
+  groups=$(ls -d /sys/fs/cgroup/"$0" /sys/fs/cgroup/*/"$0")
+  [ -n "$pids$groups" ] || break
+  [ -z "$pids" ] || kill -KILL $pids
+  [ -z "$groups" ] || find $groups -depth -type d -exec rmdir {} +
+  sleep 0.1
+done
+ip netns del "$0"`;
 
 export type Network = AsyncDisposable & {
   /** The host's address, which every node can reach. */
@@ -37,30 +49,28 @@ export function skipWithoutSystemd(): false | string {
   return isOwn ? false : 'no cgroup hierarchy for systemd';
 }
 
-/** Creates a bridge with a network namespace for each node. */
+/** Creates a bridge with a network namespace for each node. They are removed even if this process is killed. */
 export async function startNetwork(nodes: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const [bridge, base] = [`cb${tag}`, `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`];
   const namespace = (number: number) => `cn${tag}-${number}`;
   const linkOf = (number: number) => `cv${tag}${number}`;
   const address = (number: number) => `${base}.${10 + number}`;
-  const undo: (readonly string[])[] = [];
+  const janitor = startJanitor();
   const ip = async (...args: string[]) => void (await run('ip', args));
-  const dispose = async () => {
-    for (const args of undo.reverse()) await run('ip', [...args]).catch(() => undefined);
-  };
+  const dispose = janitor[Symbol.asyncDispose];
   try {
     await ip('link', 'add', bridge, 'type', 'bridge');
-    undo.push(['link', 'del', bridge]);
+    janitor.defer('ip', 'link', 'del', bridge);
     await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
     await ip('link', 'set', bridge, 'up');
     for (let number = 1; number <= nodes; number += 1) {
       const [name, link] = [namespace(number), linkOf(number)];
-      await ip('netns', 'add', name);
-      undo.push(['netns', 'del', name]);
-      await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
+      janitor.defer('sh', '-c', REMOVE_NAMESPACE, name);
       // A deleted namespace keeps its link until its last socket has timed out.
-      undo.push(['link', 'del', link]);
+      janitor.defer('ip', 'link', 'del', link);
+      await ip('netns', 'add', name);
+      await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
       await ip('link', 'set', link, 'master', bridge, 'up');
       await ip('-n', name, 'addr', 'add', `${address(number)}/24`, 'dev', 'eth0');
       await ip('-n', name, 'link', 'set', 'eth0', 'up');
