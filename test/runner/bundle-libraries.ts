@@ -6,8 +6,10 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { build, type PluginBuild, stop } from 'esbuild';
-import { BUNDLE_OPTIONS, wrapForWarmStart } from '../../scripts/bundle/options.ts';
+import { DIRECT_IMPORTS } from '../../scripts/bundle/direct-imports.ts';
+import { BUNDLE_OPTIONS, ENGLISH_ONLY, wrapForWarmStart } from '../../scripts/bundle/options.ts';
 import { tempDir } from '../support/temp.ts';
+import { WRITER_HOST } from './threads.ts';
 
 type Library = {
   /** Workspace packages. Their code must not use `import.meta` or keep state in an exported `let`. */
@@ -49,6 +51,12 @@ export async function bundleLibraries(root: string): Promise<void> {
       return files.map((file) => [pathToFileURL(file).href, bundle]);
     }),
   );
+  await build({
+    ...BUNDLE_OPTIONS,
+    entryPoints: [path.join(import.meta.dirname, 'writer-host.ts')],
+    plugins: [DIRECT_IMPORTS, ENGLISH_ONLY],
+    outfile: path.join(dir.path, WRITER_HOST),
+  });
   await stop();
   process.env.COLONNADE_TEST_LIBRARIES = path.join(dir.path, 'index.json');
   await writeFile(process.env.COLONNADE_TEST_LIBRARIES, JSON.stringify(index.flat()));

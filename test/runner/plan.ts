@@ -1,5 +1,6 @@
 // Decides which of the selected files a run takes on, and how long each of them should take.
 import { digestChanges, readCommittedResults, readVersion } from './checkout.ts';
+import { groupFiles } from './groups.ts';
 import { readModules } from './modules.ts';
 import type { RunOptions, Shard, Suite } from './options.ts';
 import { findObjection, keyOf, type Result, type Results, readResults, suiteOf } from './results.ts';
@@ -9,6 +10,8 @@ import { selectFiles } from './select-files.ts';
 export type Plan = Omit<Forecast, 'waitsForBuild'> & {
   /** The files of a batch run side by side. */
   batches: string[][];
+  /** Divides files among processes. */
+  group: (files: readonly string[]) => string[][];
   alreadyPassed: number;
   /** Returns the seed with which a file last ran in the soak run, unless it passed. */
   failingSeedOf: (file: string) => number | undefined;
@@ -67,6 +70,8 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const batches = [files.filter((file) => !isRetry(file)), files.filter(isRetry)].flatMap(toBatches);
   return {
     batches: batches.filter((batch) => batch.length > 0),
+    // In the soak run, each file may have its own seed.
+    group: (some) => (suite === 'soak' ? some.map((file) => [file]) : groupFiles(some, modules)),
     alreadyPassed: mine.length - files.length,
     failingSeedOf(file) {
       const result = resultOf(file);

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import type { MachineUse } from './machine.ts';
 import type { FileResult, Tally } from './tally.ts';
 
 /** The number of output lines to show for a failed file. */
@@ -61,8 +62,16 @@ export function printSlowest({ results }: Tally): void {
   for (const result of slowest) console.log(`  ${result.file} (${timesOf(result)})`);
 }
 
+/** Prints the whole cost of a run. The files' own times leave out builds, shared servers and killed processes. */
+export function printMachineUse({ busyMs, idleMs }: MachineUse, preparingMs: number): void {
+  console.log(
+    `all cores: ${seconds(busyMs)} busy, ${seconds(idleMs)} idle. Preparing took ${seconds(preparingMs)}.`,
+  );
+}
+
+const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+
 function timesOf({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'processorMs'>): string {
-  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   return processorMs ? `${seconds(durationMs)}, ${seconds(processorMs)} CPU` : seconds(durationMs);
 }
 

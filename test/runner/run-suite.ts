@@ -2,14 +2,17 @@
 import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Report } from '@colonnade/embedded/servers';
 import { seed as usualSeed } from '../support/seed.ts';
-import { type RunOptions, readRunOptions, usage } from './options.ts';
+import { watchMachine } from './machine.ts';
+import { type RunOptions, readRunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';
 import { planRun } from './plan.ts';
-import { printFile, printSlowest, printSummary } from './print.ts';
+import { printFile, printMachineUse, printSlowest, printSummary } from './print.ts';
 import { startRecording } from './record.ts';
-import { runFile } from './run-file.ts';
+import { suiteOf } from './results.ts';
+import { runFiles } from './run-files.ts';
 import { type Forecast, runConcurrently } from './schedule.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './tally.ts';
 
@@ -23,6 +26,10 @@ export type Servers = {
 
 /** The exit code of a run in which nothing failed, but the budget left files out. */
 const UNFINISHED = 2;
+const STOP_GRACE_MS = 10_000;
+
+/** A file that takes longer than this is considered hung. Each limit leaves room for a slow and busy machine. */
+const FILE_LIMIT_MINUTES: Record<Suite, number> = { everyday: 5, long: 40, soak: 180 };
 
 const requireAll = process.env.COLONNADE_REQUIRE_ALL === '1';
 const givenSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
@@ -37,7 +44,8 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   if (process.argv.includes('--help')) return void process.stdout.write(usage);
   countOnExit();
   const start = Date.now();
-  const { options, seed, batches, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
+  const machineUse = watchMachine();
+  const { options, seed, batches, group, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
     await readCommandLine(root).catch((error: Error) => {
       console.error(error.message);
       process.exit(1);
@@ -50,29 +58,45 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   const waitsForBuild = await servers.prepare(files, report);
   startFilesInOwnSessions();
 
+  const stop = stopping.signal;
+  const secondsOfAll = (members: readonly string[]) =>
+    members.reduce((sum, file) => sum + secondsOf(file), 0);
   let started = 0;
   // The first file always starts, so that even a small budget makes progress.
-  const fitsBudget = (file: string) =>
-    started === 0 || (Date.now() - start) / 1000 + secondsOf(file) <= options.budgetSeconds;
-  const runAndPrint = async (file: string) => {
-    if (!fitsBudget(file)) return;
-    started += 1;
+  const fitsBudget = (members: readonly string[]) =>
+    started === 0 || (Date.now() - start) / 1000 + secondsOfAll(members) <= options.budgetSeconds;
+  const runAndPrint = async (members: readonly string[]) => {
+    const [file = ''] = members;
+    if (!fitsBudget(members)) return;
+    started += members.length;
+    // A first installation doesn't count against the file's time limit.
+    while (members.some(waitsForBuild) && !stop.aborted) await delay(200);
     // A fresh seed would probably miss the failing case, and that pass would replace the failure.
     const ownSeed = givenSeed === undefined ? failingSeedOf(file) : undefined;
     if (ownSeed !== undefined) console.log(`seed ${ownSeed} for ${file}, which has not passed with it yet`);
-    const result = await runFile(root, file, stopping.signal, ownSeed);
-    // An interrupted file has neither passed nor failed, so it keeps its earlier result.
-    if (!stopping.signal.aborted) await record?.(result, ownSeed ?? seed);
-    addResult(tally, result);
-    printFile(result, `${tally.results.length}/${files.length}`, requireAll);
+    const fileLimitMs = FILE_LIMIT_MINUTES[suiteOf(file, options.suite)] * 60_000;
+    const results = await runFiles(members, { root, stop, fileLimitMs, seed: ownSeed });
+    for (const result of results) {
+      // An interrupted process may have had a failure still to report, so its files keep their earlier results.
+      if (!stop.aborted) await record?.(result, ownSeed ?? seed);
+      addResult(tally, result);
+      printFile(result, `${tally.results.length}/${files.length}`, requireAll);
+    }
+    if (results.length < members.length) console.log(`interrupted: ${members[results.length]}`);
   };
   const testsStart = Date.now();
   for (const batch of batches) {
-    if (stopping.signal.aborted || !batch.some(fitsBudget)) continue;
+    const groups = group(batch);
+    if (stop.aborted || !groups.some(fitsBudget)) continue;
     await using _shared = await servers.share(batch, report);
-    await runConcurrently(batch, runAndPrint, stopping.signal, { secondsOf, simulatesHosts, waitsForBuild });
+    await runConcurrently(groups, runAndPrint, stop, {
+      secondsOf: secondsOfAll,
+      simulatesHosts: (members) => members.some(simulatesHosts),
+      waitsForBuild: (members) => members.some(waitsForBuild),
+    });
   }
   printSlowest(tally);
+  printMachineUse(machineUse(), testsStart - start);
   printSummary(tally, requireAll, Date.now() - testsStart);
   if (started === files.length) return;
   const next = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
@@ -95,11 +119,13 @@ function countOnExit(): void {
   });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
+      // npm, the shell and the terminal may each pass on the same interruption.
+      if (stopping.signal.aborted) return;
       console.error(`stopped by ${signal}`);
       crashed += 1;
       stopping.abort();
-      // A second signal exits without waiting for the running files.
-      process.once(signal, () => process.exit(1));
+      // The test processes are gone at once, but an installation may still be running.
+      setTimeout(() => process.exit(1), STOP_GRACE_MS).unref();
     });
   }
 }

@@ -1,7 +1,8 @@
 // Some test files are CPU-bound and others mostly wait, so a fixed concurrency would leave the machine idle or overload
 // it.
-import { availableParallelism, cpus } from 'node:os';
+import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { watchMachine } from './machine.ts';
 
 const WATCH_MS = 500;
 /** Start another file when the running ones leave at least this fraction of a core idle. */
@@ -12,10 +13,11 @@ const MAX_FILES_PER_CORE = 3;
 /** Files that take this long tend to run a cluster. */
 const HEAVY_SECONDS = 120;
 
-export type Forecast = {
-  secondsOf: (file: string) => number;
-  simulatesHosts: (file: string) => boolean;
-  waitsForBuild: (file: string) => boolean;
+/** `File` may also be a group of files that share a process. */
+export type Forecast<File = string> = {
+  secondsOf: (file: File) => number;
+  simulatesHosts: (file: File) => boolean;
+  waitsForBuild: (file: File) => boolean;
 };
 
 /**
@@ -23,18 +25,18 @@ export type Forecast = {
  * other work, a file is put off if it would wait for a build, or if each core already has a heavy file. The concurrency
  * is the number of cores plus one, or higher while the machine has idle time.
  */
-export async function runConcurrently(
-  files: readonly string[],
-  run: (file: string) => Promise<void>,
+export async function runConcurrently<File>(
+  files: readonly File[],
+  run: (file: File) => Promise<void>,
   stop: AbortSignal,
-  { secondsOf, simulatesHosts, waitsForBuild }: Forecast,
+  { secondsOf, simulatesHosts, waitsForBuild }: Forecast<File>,
 ): Promise<void> {
   const cores = Math.max(2, availableParallelism());
   const queue = longestFirst(files, secondsOf);
-  const running = new Map<string, Promise<void>>();
-  const coresOf = (file: string) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
+  const running = new Map<File, Promise<void>>();
+  const coresOf = (file: File) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
   // Simulated hosts have no CPU time to spare for a compiler.
-  const isReady = (file: string) => !(simulatesHosts(file) ? queue.some(waitsForBuild) : waitsForBuild(file));
+  const isReady = (file: File) => !(simulatesHosts(file) ? queue.some(waitsForBuild) : waitsForBuild(file));
   const findSuitable = () => {
     const taken = [...running.keys()].reduce((sum, file) => sum + coresOf(file), 0);
     // Heavy files keep their order, or else one that needs two cores would never find them free.
@@ -51,7 +53,7 @@ export async function runConcurrently(
         break;
     }
     if (stop.aborted) break;
-    const file = findSuitable() ?? queue.find(isReady) ?? (queue[0] as string);
+    const file = findSuitable() ?? queue.find(isReady) ?? (queue[0] as File);
     queue.splice(queue.indexOf(file), 1);
     running.set(
       file,
@@ -61,7 +63,7 @@ export async function runConcurrently(
   await Promise.all(running.values());
 }
 
-export function longestFirst(files: readonly string[], secondsOf: Forecast['secondsOf']): string[] {
+export function longestFirst<File>(files: readonly File[], secondsOf: Forecast<File>['secondsOf']): File[] {
   return files.toSorted((a, b) => secondsOf(b) - secondsOf(a));
 }
 
@@ -70,8 +72,7 @@ export function longestFirst(files: readonly string[], secondsOf: Forecast['seco
  * @returns the average number of idle cores
  */
 async function countIdleCores(): Promise<number> {
-  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
-  const [idleBeforeMs, beganMs] = [idleMs(), performance.now()];
+  const [use, beganMs] = [watchMachine(), performance.now()];
   await delay(WATCH_MS);
-  return (idleMs() - idleBeforeMs) / (performance.now() - beganMs);
+  return use().idleMs / (performance.now() - beganMs);
 }

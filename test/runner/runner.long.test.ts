@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { promisify } from 'node:util';
 import { tempDir } from '../support/temp.ts';
 import type { FileResult } from './tally.ts';
 
@@ -11,23 +12,28 @@ const { NODE_TEST_CONTEXT, COLONNADE_REQUIRE_ALL, ...env } = process.env;
 
 type Result = Omit<FileResult, 'failures'> & { failures: [string, unknown][] };
 
-/** Returns the runner's result for a test file with this source. */
-async function resultOf(text: string): Promise<Result> {
+/** Returns the runner's results for test files with these sources, which share a process. */
+async function resultsOf(texts: readonly string[], limitMs = 300_000): Promise<Result[]> {
   await using dir = await tempDir('runner');
-  await writeFile(
-    path.join(dir.path, 'some.test.mjs'),
-    `import { after, describe, test } from 'node:test';\n${text}`,
-  );
+  const files = texts.map((_, index) => `${index}.test.mjs`);
+  const imports = "import { after, beforeEach, describe, mock, test } from 'node:test';";
+  for (const [index, file] of files.entries())
+    await writeFile(path.join(dir.path, file), imports + texts[index]);
   const fixture = path.join(import.meta.dirname, 'fixtures', 'run-files.ts');
-  const { stdout, stderr } = spawnSync(process.execPath, [fixture, dir.path, 'some.test.mjs'], {
-    env,
-    encoding: 'utf8',
-  });
-  assert.ok(stdout, stderr);
-  return JSON.parse(stdout)[0];
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [fixture, dir.path, String(limitMs), ...files],
+    { env },
+  );
+  return JSON.parse(stdout);
 }
 
-describe('runFile counts', { concurrency: 2 }, () => {
+const resultOf = async (text: string) => (await resultsOf([text]))[0] as Result;
+const countsOf = (results: readonly Result[]) =>
+  results.map(({ passed, failures }) => [passed, failures.length]);
+const PASSES = "test('fine', () => {});";
+
+describe('the runner counts', { concurrency: 2 }, () => {
   it('tests but not their groups, and names a failure by its path', async () => {
     const result = await resultOf(`
       test('one', () => console.log('said'));
@@ -82,6 +88,47 @@ describe('runFile counts', { concurrency: 2 }, () => {
       const result = await resultOf(text);
       assert.equal(result.failures.length, 1, JSON.stringify(result));
       assert.equal(result.passed, passed);
+    });
+
+    it(`${what} as the only failure in a shared process`, async () => {
+      const [before, culprit, after] = countsOf(await resultsOf([PASSES, text, PASSES]));
+      assert.deepEqual([before, culprit?.[1], after], [[1, 0], 1, [1, 0]]);
+    });
+  }
+});
+
+it('files that share a process keep their own hooks, mocks, results and output', async () => {
+  const results = await resultsOf([
+    `globalThis.seen = [];
+     beforeEach(() => seen.push('each')); after(() => seen.push('after'));
+     await new Promise((resolve) => setTimeout(resolve, 10));
+     test('a', () => void mock.method(Date, 'now', () => DECLARED_LATER));
+     const DECLARED_LATER = 0;`,
+    `describe('group', () => test('b', () => { console.error('said'); throw new Error([seen, Date.now() > 0].join()); }));`,
+    `test('c', { skip: 'no server' }, () => {});`,
+  ]);
+  assert.deepEqual(
+    results.map(({ passed, failures, skips, output }) => [passed, failures, skips, output]),
+    [
+      [1, [], [], ''],
+      [0, [['group > b', 'each,after,true']], [], 'said\n'],
+      [0, [], [{ name: 'c', reason: 'no server' }], ''],
+    ],
+  );
+});
+
+describe('a hung file is stopped and named, and its neighbors still run', { concurrency: true }, () => {
+  const hangs = {
+    'keeps printing': `test('stuck', () => new Promise(() => setInterval(console.log, 500)));`,
+    'blocks and ignores SIGTERM': `process.on('SIGTERM', () => {}); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);`,
+    'leaves a timer running': `test('leaks', () => void setInterval(() => {}, 1000));`,
+  };
+  for (const [what, text] of Object.entries(hangs)) {
+    it(`if it ${what}`, async () => {
+      const results = await resultsOf([PASSES, text, PASSES], 15_000);
+      const [before, culprit, after] = countsOf(results);
+      assert.deepEqual([before, culprit?.[1], after], [[1, 0], 1, [1, 0]]);
+      assert.match(String(results[1]?.failures[0]), /hadn't ended after 15 s/u);
     });
   }
 });

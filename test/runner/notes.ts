@@ -1,0 +1,36 @@
+// What a test process tells the runner besides its test events. Notes are written synchronously to stderr, so they
+// arrive even if the process then crashes or hangs.
+import { existsSync, readFileSync, writeSync } from 'node:fs';
+
+export type Note = {
+  pid: number;
+  /** The CPU time so far of the process and its reaped children. Available only on Linux. */
+  processorMs: number | undefined;
+  /** In a shared process, the number of files that have ended. */
+  filesEnded?: number | undefined;
+};
+
+const PREFIX = 'note for the runner: ';
+const NOTE = new RegExp(`${PREFIX}(.*)\\n`, 'gu');
+
+export function writeNote(filesEnded?: number): void {
+  const note: Note = { pid: process.pid, processorMs: readProcessorMs(), filesEnded };
+  try {
+    writeSync(2, `${PREFIX}${JSON.stringify(note)}\n`);
+  } catch {
+    // A full or closed pipe must not fail the test file.
+  }
+}
+
+/** Separates the notes in a piece of output from the rest. */
+export function takeNotes(output: string): { notes: Note[]; text: string } {
+  const notes = Array.from(output.matchAll(NOTE), ([, json = '']): Note => JSON.parse(json));
+  return { notes, text: output.replace(NOTE, '') };
+}
+
+function readProcessorMs(): number | undefined {
+  if (!existsSync('/proc/self/stat')) return undefined;
+  const fields = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1)?.split(' ') ?? [];
+  // Linux counts in hundredths of a second.
+  return 10 * fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
+}

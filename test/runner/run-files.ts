@@ -1,0 +1,46 @@
+import { WHOLE_FILE } from './collector.ts';
+import { type ProcessOptions, runProcess } from './run-process.ts';
+import type { FileResult } from './tally.ts';
+
+/**
+ * Runs test files in one process, as far as it lasts. Never throws: if a file crashes, hangs, exits early or contains no
+ * tests, its result has a failure that says so. A file that is interrupted has no result.
+ */
+export async function runFiles(files: readonly string[], options: ProcessOptions): Promise<FileResult[]> {
+  if (files.length === 0 || options.stop.aborted) return [];
+  const { results, filesEnded, fault } = await runProcess(files, options);
+  if (fault === undefined) return results.map(requireTests);
+  const ended = results.slice(0, filesEnded).map(requireTests);
+  if (options.stop.aborted) return ended;
+  const culprit = results[filesEnded];
+  if (culprit === undefined) return await findCulprit(ended, fault, options);
+  return [...ended, fail(culprit, fault), ...(await runFiles(files.slice(filesEnded + 1), options))];
+}
+
+/**
+ * After a shared process has failed at its very end, runs each file alone to see which one threw late or left something
+ * running. This is not a retry, because it can only add failures.
+ */
+async function findCulprit(
+  results: readonly FileResult[],
+  fault: unknown,
+  options: ProcessOptions,
+): Promise<FileResult[]> {
+  const failed = new Map<string, FileResult>();
+  for (const { file } of results) {
+    const [alone] = await runFiles([file], options);
+    if (alone?.failures.some(({ name }) => name === WHOLE_FILE)) failed.set(file, alone);
+  }
+  if (failed.size > 0) return results.map((result) => failed.get(result.file) ?? result);
+  if (options.stop.aborted) return [];
+  return results.map((result) => fail(result, fault, 'the process that it shared with other files'));
+}
+
+function requireTests(result: FileResult): FileResult {
+  const { passed, failures, skips } = result;
+  return passed + failures.length + skips.length > 0 ? result : fail(result, 'it holds no test');
+}
+
+function fail(result: FileResult, error: unknown, name = WHOLE_FILE): FileResult {
+  return { ...result, failures: [...result.failures, { name, error }] };
+}

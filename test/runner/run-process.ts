@@ -1,0 +1,186 @@
+import { addAbortListener } from 'node:events';
+import path from 'node:path';
+import { type EventData, run } from 'node:test';
+import { createCollector, isOwnFailure, type TestEvent } from './collector.ts';
+import { type Note, takeNotes } from './notes.ts';
+import type { FileResult } from './tally.ts';
+
+/**
+ * The time limit for a test that does not set its own. A limit on the enclosing `describe` does not apply to its tests.
+ * The longest tests take five minutes, and some machines are three times slower.
+ */
+const TEST_LIMIT_MS = 900_000;
+/** A file is stuck if it says nothing for longer than any test may take. */
+const SILENCE_MS = TEST_LIMIT_MS + 30_000;
+
+const PRELOAD = new URL('./preload.ts', import.meta.url).href;
+const SHARED_PROCESS = path.join(import.meta.dirname, 'shared-process.ts');
+
+/** Returns a module that sets the seed, because `run()` lacks an `env` option in some versions of Node.js 24. */
+const setSeed = (seed: number) => `data:text/javascript,process.env.COLONNADE_TEST_SEED=${Number(seed)}`;
+
+/** The subset of node:test events that the runner uses. */
+type RunEvent =
+  | TestEvent
+  | { type: 'test:diagnostic'; data: EventData.TestDiagnostic }
+  | { type: 'test:stdout' | 'test:stderr'; data: EventData.TestStdout }
+  | { type: 'test:summary'; data: EventData.TestSummary };
+
+export type ProcessOptions = {
+  root: string;
+  stop: AbortSignal;
+  /** The process is killed if one file takes longer than this. */
+  fileLimitMs: number;
+  /** Replaces the seed of the run. */
+  seed?: number | undefined;
+};
+
+export type ProcessOutcome = {
+  /** One for each file, even if it never started. */
+  results: FileResult[];
+  /** The number of files that a shared process finished. */
+  filesEnded: number;
+  /** Why the process failed as a whole, if it crashed, hung or exited early. */
+  fault: unknown;
+};
+
+/** Runs test files in one process. Never throws. */
+export async function runProcess(files: readonly string[], options: ProcessOptions): Promise<ProcessOutcome> {
+  const { root, stop, fileLimitMs, seed } = options;
+  const isShared = files.length > 1;
+  const entry = isShared ? SHARED_PROCESS : path.join(root, files[0] as string);
+  const watcher = watchProcess(entry, files, () => limit.refresh());
+  const ending = new AbortController();
+  const end = (reason: string) => {
+    watcher.kill(reason);
+    ending.abort();
+  };
+  using limit = setTimeout(
+    end,
+    fileLimitMs,
+    `it was stopped because it hadn't ended after ${fileLimitMs / 1000} s`,
+  );
+  using silence = setTimeout(
+    end,
+    SILENCE_MS,
+    `it was stopped because nothing happened for ${SILENCE_MS / 1000} s`,
+  );
+  using _interruption = addAbortListener(stop, () => end('it was interrupted'));
+  try {
+    const events = run({
+      files: [entry],
+      argv: isShared ? files : [],
+      cwd: root,
+      isolation: 'process',
+      signal: ending.signal,
+      execArgv: [
+        `--test-timeout=${TEST_LIMIT_MS}`,
+        '--disable-warning=ExperimentalWarning',
+        ...(seed === undefined ? [] : [`--import=${setSeed(seed)}`]),
+        `--import=${PRELOAD}`,
+      ],
+    });
+    for await (const event of events) {
+      silence.refresh();
+      watcher.take(event);
+    }
+  } catch (error) {
+    end(`the test runner failed: ${String(error)}`);
+  }
+  return watcher.outcome();
+}
+
+/** Divides the events, output and time of a process among its files. */
+function watchProcess(entry: string, files: readonly string[], onFileEnd: () => void) {
+  const parts = files.map((file) => ({
+    file,
+    tests: createCollector(file),
+    output: '',
+    durationMs: 0,
+    processorMs: 0,
+  }));
+  const running = () => parts[Math.min(filesEnded, parts.length - 1)] as (typeof parts)[number];
+  let filesEnded = 0;
+  // Events and notes come through different pipes, so each keeps track of its own file.
+  let reporting = running();
+  let pid: number | undefined;
+  let charged = { atMs: performance.now(), processorMs: 0 };
+  let fault: unknown;
+  let hasSummary = false;
+
+  const charge = (processorMs = charged.processorMs) => {
+    const atMs = performance.now();
+    running().durationMs += atMs - charged.atMs;
+    running().processorMs += processorMs - charged.processorMs;
+    charged = { atMs, processorMs };
+  };
+  const takeNote = (note: Note) => {
+    pid ??= note.pid;
+    // A test may start a child with the same preload.
+    if (note.pid !== pid) return;
+    charge(note.processorMs);
+    if (note.filesEnded === undefined) return;
+    filesEnded = note.filesEnded;
+    onFileEnd();
+  };
+  const takeTest = (event: TestEvent) => {
+    const { name, nesting } = event.data;
+    // node:test reports on the process as a whole under the name of its entry point.
+    if (name === entry) {
+      if (event.type === 'test:fail' && isOwnFailure(event.data)) fault ??= event.data.details.error;
+      return;
+    }
+    if (nesting === 0) reporting = parts.find(({ file }) => file === name) ?? reporting;
+    reporting.tests.take(event);
+  };
+  return {
+    take(event: RunEvent): void {
+      switch (event.type) {
+        case 'test:stdout':
+        case 'test:stderr': {
+          const { notes, text } = takeNotes(event.data.message);
+          (event.type === 'test:stdout' ? reporting : running()).output += text;
+          for (const note of notes) takeNote(note);
+          break;
+        }
+        case 'test:summary':
+          // The process sends a summary when it finishes. The runner's own summary names no file.
+          if (event.data.file) hasSummary = true;
+          break;
+        case 'test:diagnostic':
+          // A diagnostic may be the only explanation for a failure, such as an error thrown after its test ended.
+          if (event.data.file) reporting.output += `${event.data.message}\n`;
+          break;
+        case 'test:dequeue':
+        case 'test:start':
+        case 'test:pass':
+        case 'test:fail':
+          takeTest(event);
+      }
+    },
+    /** Uses SIGKILL, because a test may handle SIGTERM. Servers and namespaces go away with the process. */
+    kill(reason: string): void {
+      const last = running().tests.lastTest();
+      fault ??= last === undefined ? reason : `${reason}. The last test that it reported was "${last}"`;
+      try {
+        if (pid !== undefined) process.kill(pid, 'SIGKILL');
+      } catch {
+        // It has already exited, and only a child holds its pipes open.
+      }
+    },
+    outcome(): ProcessOutcome {
+      charge();
+      const results = parts.map(({ tests, processorMs, ...rest }) => ({
+        ...rest,
+        ...tests.result(),
+        processorMs: charged.processorMs === 0 ? undefined : processorMs,
+      }));
+      const isComplete = hasSummary && (files.length === 1 || filesEnded === files.length);
+      return {
+        results,
+        filesEnded,
+        fault: fault ?? (isComplete ? undefined : 'it ended before its tests did'),
+      };
+    },
+  };
+}
