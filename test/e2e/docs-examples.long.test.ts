@@ -3,7 +3,9 @@ import { describe, test } from 'node:test';
 import { loadSample } from '@colonnade/embedded';
 import { openShell } from '../../packages/cli/test/shell.ts';
 import { bundledCli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { runForwarding } from '../examples/forwarding-shell.ts';
 import { startSaltBox } from '../examples/servers.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { stackForTests, type TestStack } from '../support/stack.ts';
 import { followPage, type Reader } from '../support/transcript.ts';
@@ -64,7 +66,7 @@ async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestSta
   await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
   const cli = owned.use(await bundledCli({ ...environmentOf(world), DATA: dir }));
   await openShell(cli);
-  return { world, reader: { cwd: cli.dir, env: cli.env } };
+  return { world, reader: { cwd: cli.dir, env: cli.env, ...(isSoakTest ? {} : { forward: runForwarding }) } };
 }
 
 describe('the examples in the manual', { timeout: 1_200_000 }, () => {

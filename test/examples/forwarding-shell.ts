@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
-import { runAsOnTerminal, runInProcess } from '../../packages/cli/test/in-process.ts';
+import { runAsOnTerminal, runInProcess, type Terminal } from '../../packages/cli/test/in-process.ts';
 import type { Ended, RunOptions } from '../support/terminal.ts';
 
 /** Sends a call to descriptor 3 as a line of base64, and reads the answer. Both consist of fields that end in NUL. */
@@ -20,10 +20,11 @@ colonnade() {
 }
 c() { colonnade "$@" --json; }`;
 
-/** Calls must not overlap. Outside a pipeline, a call runs as if on a terminal where the user types "yes". */
+/** Calls must not overlap. Outside a pipeline, a call runs as if on a terminal, where by default the user types "yes". */
 export async function runForwarding(
   lines: string,
   options: RunOptions,
+  terminal: Terminal = { typed: 'yes\r' },
 ): Promise<{ code: number; output: string }> {
   const shell = spawn('bash', ['--norc', '-eo', 'pipefail', '-c', `${PRELUDE}\n${lines}`], {
     ...options,
@@ -38,16 +39,22 @@ export async function runForwarding(
     });
   const calls = shell.stdio[3] as Duplex;
   for await (const line of createInterface({ input: calls })) {
-    const { code, stdout, stderr } = await answer(Buffer.from(line, 'base64').toString().split('\0'));
+    const { code, stdout, stderr } = await answer(
+      Buffer.from(line, 'base64').toString().split('\0'),
+      terminal,
+    );
     calls.write(`${code}\0${stdout}\0${stderr}\0`);
   }
   return { code: (await closed)[0] ?? -1, output };
 }
 
-async function answer([mode, cwd = '', stdin = '', count, ...rest]: readonly string[]): Promise<Ended> {
+async function answer(
+  [mode, cwd = '', stdin = '', count, ...rest]: readonly string[],
+  terminal: Terminal,
+): Promise<Ended> {
   const words = rest.slice(0, Number(count));
   const env = Object.fromEntries(rest.slice(words.length, -1).map((one) => one.split(/=(.*)/su, 2)));
   if (mode === 'pipe') return await runInProcess(words, { env, cwd, stdin });
-  const { code, output } = await runAsOnTerminal(words, { env, cwd, typed: 'yes\r' });
+  const { code, output } = await runAsOnTerminal(words, { env, cwd, ...terminal });
   return { code, stdout: output, stderr: '' };
 }

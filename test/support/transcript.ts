@@ -13,6 +13,8 @@ export type Run = (command: string) => Promise<Printed>;
 export type Reader = RunOptions & {
   /** Only the blocks above this heading are run. */
   above?: string;
+  /** Runs the script for a plain CLI call more cheaply than a new process on a real terminal would. */
+  forward?: (script: string, options: RunOptions, terminal: { columns: number }) => Promise<Printed>;
   /** Lets a test run a command differently from how the page writes it. */
   adapt?: (command: string, run: Run) => Promise<Printed>;
 };
@@ -27,6 +29,9 @@ const STEP = /^\$ (.*<<'?END'?\n[\s\S]*?\nEND|(?:.*[\\|]\n)*.*)\n((?:(?!\$ ).*\n
 const CATCHES_UP =
   /^colonnade (?:audit (?:find|verify)|exposure|generation (?:list|get)|minion diff|health|status)|test\.ping|pillar\.get/u;
 const PATIENCE_MS = 120_000;
+/** One call of the CLI, whose three streams all belong to the terminal. */
+const PLAIN_CALL = /^colonnade (?!--version)[^|<>&;(`\n]*$/u;
+const COLUMNS = 120;
 
 /** Patterns for output that differs from run to run. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
@@ -57,16 +62,16 @@ export function isShown(shown: string, output: string): boolean {
 /**
  * Each command runs in its own terminal, so a file carries the variables, functions and working directory to the next.
  */
-function openTerminal({ env, cwd }: RunOptions, stateFile: string): Run {
+function openTerminal({ env, cwd, forward }: Reader, stateFile: string): Run {
   let lastCode = 0;
   const save = `trap '{ export -p; declare -f; printf "cd %q\\n" "$PWD"; } > "${stateFile}"' EXIT`;
   return async (command) => {
     const script = [`. "${stateFile}"`, save, 'set -ao pipefail', `(exit ${lastCode})`, command].join('\n');
-    const { code, output } = await runInTerminal(['bash', '--norc', '-c', script], {
-      env: { ...env, NO_COLOR: '1' },
-      cwd,
-      columns: 120,
-    });
+    const options = { env: { ...env, NO_COLOR: '1' }, cwd };
+    const { code, output } =
+      forward && PLAIN_CALL.test(command)
+        ? await forward(`. "${stateFile}"\n${command}`, options, { columns: COLUMNS })
+        : await runInTerminal(['bash', '--norc', '-c', script], { ...options, columns: COLUMNS });
     lastCode = code;
     // A carriage return overwrites a progress line.
     const visible = stripVTControlCharacters(output).replace(/[^\n]*\r(?!\n)| +$/gmu, '');

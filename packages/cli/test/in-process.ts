@@ -11,6 +11,8 @@ import { run } from '../src/run.ts';
  */
 let running: Promise<unknown> = Promise.resolve();
 
+export type Terminal = { typed?: string; columns?: number };
+
 type Streams = { stdin: Readable; stdout: PassThrough; stderr: PassThrough };
 
 /** Runs a command line in this process, as if its three streams were pipes. */
@@ -29,14 +31,14 @@ export async function runInProcess(
 }
 
 /**
- * Runs a command line in this process, as if on a 200-column terminal.
+ * Runs a command line in this process, as if on a terminal.
  * @param options.typed the user's input, empty by default
  */
 export async function runAsOnTerminal(
   words: readonly string[],
-  { typed, ...options }: RunOptions & { typed?: string },
+  { typed, columns = 200, ...options }: RunOptions & Terminal,
 ): Promise<TerminalEnded> {
-  const screen = Object.assign(new PassThrough(), { isTTY: true, columns: 200 });
+  const screen = Object.assign(new PassThrough(), { isTTY: true, columns });
   const keyboard = Object.assign(Readable.from(typed === undefined ? [] : [Buffer.from(typed)]), {
     isTTY: true,
   });
