@@ -7,7 +7,7 @@ export type WaitOptions = {
    * machines.
    */
   limitMs?: number;
-  /** The pause between attempts, in milliseconds. */
+  /** The pause between attempts, in milliseconds. By default, it grows from 25 to 200 as the wait goes on. */
   everyMs?: number;
 };
 
@@ -18,9 +18,10 @@ export type WaitOptions = {
 export async function waitFor<T>(
   what: string,
   condition: () => T | Promise<T>,
-  { limitMs = 30_000, everyMs = 25 }: WaitOptions = {},
+  { limitMs = 30_000, everyMs }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
-  const deadline = Date.now() + limitMs;
+  const start = Date.now();
+  const deadline = start + limitMs;
   let last = 'nothing';
   let cause: unknown;
   do {
@@ -33,7 +34,7 @@ export async function waitFor<T>(
       last = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
       cause = error;
     }
-    await delay(everyMs);
+    await delay(everyMs ?? Math.min(200, Math.max(25, (Date.now() - start) / 20)));
   } while (Date.now() < deadline);
   throw new Error(`waited ${limitMs} ms for ${what}; the last look gave ${last}`, { cause });
 }
