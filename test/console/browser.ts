@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { isSoakTest } from '../support/generated-cases.ts';
 
 /** The headless shell comes first, because the full browser spends CPU time on its toolbars even when it is headless. */
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
@@ -85,8 +86,8 @@ export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, 
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 
 /**
- * Reports serious axe violations and horizontal scrolling in light mode, in dark mode and on a phone. Also checks
- * scrolling on a tablet.
+ * Reports horizontal scrolling on a desktop, a tablet and a phone, and serious axe violations in light mode. The soak run
+ * also runs axe in dark mode and on the phone.
  */
 export async function findFlaws(page: Page): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window")))
@@ -100,7 +101,7 @@ export async function findFlaws(page: Page): Promise<string[]> {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(size);
     const faults = [
-      ...(await page.evaluate<string[]>(SERIOUS)),
+      ...(isSoakTest || colorScheme === 'light' ? await page.evaluate<string[]>(SERIOUS) : []),
       ...(await page.evaluate<string[]>(TOO_WIDE)),
     ];
     found.push(...faults.map((fault) => `${colorScheme}, ${size.width}: ${fault}`));

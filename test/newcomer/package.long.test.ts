@@ -13,7 +13,6 @@ import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
@@ -80,9 +79,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     // `npm start` keeps its secrets next to the bundle.
     emptyFolder('colonnade/.colonnade/data');
     writeFileSync(path.join(repository, '.colonnade', 'data', 'admin-token'), 'secret');
-    // Installing from git shows that npm builds the bundles, so there is no need to build them twice.
-    for (const file of isSoakTest ? [] : packageFiles().filter((one) => one.startsWith('lib/')))
-      cpSync(path.join(checkout, file), path.join(repository, file));
+    // Packing builds the bundles with the same script as an installation from git.
     await run(repository, ['npm', 'pack']);
     tarball = path.join(repository, readdirSync(repository).find((name) => name.endsWith('.tgz')) ?? '');
   });
@@ -127,7 +124,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await install('file', `git+file://${repository}`);
   });
 
-  test('installs from git+https', async () => {
+  soakTest('installs from git+https', async () => {
     const authority = await makeAuthority(dir, 'ca');
     const { certFile, keyFile } = await authority.issue('git');
     await using server = https.createServer(

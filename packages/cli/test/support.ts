@@ -15,6 +15,10 @@ export type Mode = 'pipe' | 'terminal';
 /** A test file with `.terminal.` in its name runs its steps on a terminal. */
 export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
+/** On a terminal, a step that only repeats a read from pipe mode is left to the soak run. */
+const isWanted = ({ reads, types, looks, keep, after }: Step): boolean =>
+  !process.argv[1]?.includes('.terminal.long.') || !reads || (types ?? looks ?? keep ?? after) !== undefined;
+
 /** The state available to a step: names unique to its mode, and values kept by earlier steps. */
 export type StepContext = {
   mode: Mode;
@@ -134,7 +138,7 @@ export function testSteps(
       before(async () => {
         memory = await createMemory(cli(), mode, more.kept?.(mode));
       });
-      for (const step of steps) {
+      for (const step of steps.filter(isWanted)) {
         test(step.command, { skip: more.skip?.(step) ?? false }, () => runStep(cli(), step, memory));
       }
     });
