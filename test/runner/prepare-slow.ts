@@ -2,7 +2,7 @@ import path from 'node:path';
 import type { Report } from '@colonnade/embedded/servers';
 import { findKube } from '../support/find-kube.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
+import { ensureVenv, readRequirements, skipWithoutSalt } from '../support/python.ts';
 import { isLong, isSoak } from './select-files.ts';
 
 /** Folders of slow tests, each with the Go program that they need. */
@@ -55,6 +55,7 @@ export function prepareSlow(
 }
 
 async function prepareSalt(root: string, users: readonly string[], report: Report): Promise<void> {
+  if (await skipWithoutSalt()) return;
   // Only the soak run tests older versions.
   const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {

@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { cliProgram } from '../support/bundles.ts';
 import { makeExactTexts } from '../support/exact-texts.ts';
-import { findPython } from '../support/python.ts';
+import { skipWithoutSalt } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
@@ -136,8 +136,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
 
 export async function reasonToSkip(): Promise<string | false> {
   if (process.getuid?.() !== 0) return "Salt's minion runs as root";
-  const python = await findPython('3.14').catch((error: Error) => error);
-  return python instanceof Error ? python.message : await skipWithout('nats', 'redis');
+  return (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 }
 
 async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeDescription> {

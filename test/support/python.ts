@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { findOnPath, toolsCache } from '@colonnade/embedded/servers';
 import { installFromConda } from './conda.ts';
 import { withLock } from './lock.ts';
+import { skipWithoutPrograms } from './programs.ts';
 
 const run = promisify(execFile);
 
@@ -38,6 +39,11 @@ export async function findPython(wanted?: Bundled): Promise<Python> {
   throw new Error(
     `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; ${advice}`,
   );
+}
+
+/** Returns the reason to skip tests that install Salt, or false if they can run. */
+export async function skipWithoutSalt(): Promise<false | string> {
+  return skipWithoutPrograms('gcc') || (await findPython('3.14').then(() => false as const, (error: Error) => error.message));
 }
 
 /** Prefers the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */

@@ -1,4 +1,4 @@
-// pipeline.test.ts tests the same on SQLite, where a rule and its members always fit in one transaction.
+// pipeline.long.test.ts tests the same on SQLite, where a rule and its members always fit in one transaction.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';

@@ -1,0 +1,48 @@
+// The shortest path to real Salt. It starts no daemons, so it needs no root.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { compilePillar } from '../support/compile-pillar.ts';
+import { skipWithoutSalt } from '../support/python.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+
+const MODULES = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
+
+test('Salt compiles a merged pillar with its secret, and gets an error without crypto-kms', { skip: await skipWithoutSalt() }, async () => {
+  await using dir = await tempDir('salt');
+  await using world = await stackForTests();
+  const { redisUser, redisPassword, token } = await world.addMaster('m1');
+  const write = writeEstate(world.api);
+  await write.collection('web');
+  await write.minion('m1', 'web-1', ['web']);
+  await write.pillar({ tgt_type: 'root' }, 'motd', 'from base');
+  await write.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'motd', 'from web');
+  await write.pillar({ tgt_type: 'minion', master: 'm1', minion_id: 'web-1' }, 'password', 'pässword', true);
+
+  const save = async (name: string, secret: string) => {
+    await writeFile(path.join(dir.path, name), secret, { mode: 0o600 });
+    return path.join(dir.path, name);
+  };
+  const options = {
+    master: 'm1',
+    host: world.stack.redis.host,
+    port: world.stack.redis.port,
+    username: redisUser,
+    password_file: await save('password', redisPassword),
+    token_file: await save('token', token),
+    bridge_key: world.stack.secrets.bridgeKey?.publicKey,
+    budget_ms: 10_000,
+  };
+  const config = { module_dirs: [MODULES], pillar_roots: { base: [] }, ext_pillar: [{ colonnade: options }] };
+  const compile = () => compilePillar(path.join(dir.path, 'salt'), config, 'web-1');
+
+  const { colonnade, ...pillar } = await compile();
+  assert.deepEqual(pillar, { motd: 'from web', password: 'pässword' });
+
+  await world.stack.kms.kill('SIGKILL');
+  const refused = await compile();
+  assert.match(String(refused._errors), /COLONNADE_KMS_UNAVAILABLE/u);
+  assert.equal(refused.motd, undefined);
+});
