@@ -117,6 +117,11 @@ it('files that share a process keep their own hooks, mocks, results and output',
   );
 });
 
+it('a test that waits for an unreferenced timer does not end the shared process', async () => {
+  const waits = `test('a', () => new Promise((resolve) => setTimeout(resolve, 50).unref()));`;
+  assert.deepEqual(countsOf(await resultsOf([waits, PASSES])).flat(), [1, 0, 1, 0]);
+});
+
 describe('a hung file is stopped and named, and its neighbors still run', { concurrency: true }, () => {
   const hangs = {
     'keeps printing': `test('stuck', () => new Promise(() => setInterval(console.log, 500)));`,

@@ -5,6 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { writeNote } from './notes.ts';
 
+// node:test stops reporting once the event loop has been empty, as it is while a test waits for an unreferenced timer.
+const keepAlive = setInterval(() => {}, 60_000);
 for (const [index, file] of process.argv.slice(2).entries()) {
   // A suite can't be awaited, but a test waits for the suite inside it.
   await test(file, () => {
@@ -17,3 +19,4 @@ for (const [index, file] of process.argv.slice(2).entries()) {
   await setImmediate();
   writeNote(index + 1);
 }
+clearInterval(keepAlive);
