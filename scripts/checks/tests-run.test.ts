@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fixtureTree, SOAK_SWITCH, testFile } from '../../test/runner/fixture-tree.ts';
 import { selectFiles } from '../../test/runner/select-files.ts';
+import { skipWithoutPrograms } from '../../test/support/programs.ts';
 import { checkTestsRun } from './tests-run.ts';
+
+const skip = skipWithoutPrograms('git');
 
 const PYTHON = 'class Some(TestCase):\n    def test_one(self):\n        pass\n';
 
-test('finds every kind of test that no script runs', async () => {
+test('finds every kind of test that no script runs', { skip }, async () => {
   const overlooked = {
     'docs/elsewhere.test.ts': testFile(),
     'test/other.spec.ts': '',
@@ -41,7 +44,9 @@ test('finds every kind of test that no script runs', async () => {
   );
 });
 
-test('a soak test in a helper fails the check until a test file imports it, and then it runs', async () => {
+test('a soak test in a helper fails the check until a test file imports it, and then it runs', {
+  skip,
+}, async () => {
   const files = {
     'test/a.test.ts': '',
     'test/switch.ts': SOAK_SWITCH,

@@ -12,16 +12,19 @@ import { findNatsServer, type NatsServer, startNats } from '@colonnade/embedded/
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { cliProgram } from '../support/bundles.ts';
 import { type Certificate, makeAuthority } from '../support/certificates.ts';
+import { skipWithoutPrograms } from '../support/programs.ts';
 import { natsForTests, skipWithout } from '../support/servers.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
+
+const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 
 const silent = { info: () => {}, warn: () => {}, error: () => {} };
 const cli = cliProgram();
 const creds = (dir: string, ...args: string[]) =>
   execFileSync(process.execPath, [cli, 'bus', 'creds', '--dir', dir, ...args]);
 
-describe('the shipped NATS configuration', { skip: await skipWithout('nats') }, () => {
+describe('the shipped NATS configuration', { skip }, () => {
   let dir: TempDir;
   let nats: NatsServer;
   let binary: string;

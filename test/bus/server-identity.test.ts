@@ -12,15 +12,18 @@ import { findNatsServer, startChild } from '@colonnade/embedded/servers';
 import { cliProgram } from '../support/bundles.ts';
 import { makeAuthority } from '../support/certificates.ts';
 import { freePort } from '../support/free-port.ts';
+import { skipWithoutPrograms } from '../support/programs.ts';
 import { skipWithout } from '../support/servers.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
+
+const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 );
 
-describe("the name in a NATS server's certificate", { skip: await skipWithout('nats') }, () => {
+describe("the name in a NATS server's certificate", { skip }, () => {
   const { seed, publicKey } = createUserNkey();
   let dir: TempDir;
   let ca: Awaited<ReturnType<typeof makeAuthority>>;

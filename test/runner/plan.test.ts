@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { skipWithoutPrograms } from '../support/programs.ts';
 import { fixtureTree } from './fixture-tree.ts';
 import { readRunOptions } from './options.ts';
 import { planRun } from './plan.ts';
 import { parseResults, RESULTS_FILE, type Result } from './results.ts';
+
+const skip = skipWithoutPrograms('git');
 
 const name = (letter: string) => `test/${letter}.soak.test.ts`;
 const emptyFiles = (letters: string) => Object.fromEntries([...letters].map((letter) => [name(letter), '']));
@@ -24,7 +27,9 @@ async function batchesOf(root: string, ...args: string[]): Promise<string[]> {
   return batches.map((batch) => batch.map((file) => file[5]).join(''));
 }
 
-test('shards split the committed times evenly, and stay the same while results come in', async () => {
+test('shards split the committed times evenly, and stay the same while results come in', {
+  skip,
+}, async () => {
   const times = Object.entries({ a: 10, b: 100, c: 50, d: 40 }).map(([letter, seconds]) =>
     line(letter, { seconds }),
   );
@@ -36,7 +41,7 @@ test('shards split the committed times evenly, and stay the same while results c
   assert.deepEqual(await batchesOf(tree.root, '--shard', '5/5'), []);
 });
 
-test('simulated hosts and rolling upgrades run alone, and earlier failures come last', async () => {
+test('simulated hosts and rolling upgrades run alone, and earlier failures come last', { skip }, async () => {
   await using tree = await fixtureTree({
     ...emptyFiles('abc'),
     [name('h')]: "import './deploy/hosts.ts';",

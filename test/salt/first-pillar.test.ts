@@ -10,7 +10,9 @@ import { tempDir } from '../support/temp.ts';
 
 const MODULES = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
 
-test('Salt compiles a merged pillar with its secret, and gets an error without crypto-kms', { skip: await skipWithoutSalt() }, async () => {
+test('Salt compiles a merged pillar with its secret, and gets an error without crypto-kms', {
+  skip: await skipWithoutSalt(),
+}, async () => {
   await using dir = await tempDir('salt');
   await using world = await stackForTests();
   const { redisUser, redisPassword, token } = await world.addMaster('m1');

@@ -43,7 +43,13 @@ export async function findPython(wanted?: Bundled): Promise<Python> {
 
 /** Returns the reason to skip tests that install Salt, or false if they can run. */
 export async function skipWithoutSalt(): Promise<false | string> {
-  return skipWithoutPrograms('gcc') || (await findPython('3.14').then(() => false as const, (error: Error) => error.message));
+  return (
+    skipWithoutPrograms('gcc') ||
+    (await findPython('3.14').then(
+      () => false as const,
+      (error: Error) => error.message,
+    ))
+  );
 }
 
 /** Prefers the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */

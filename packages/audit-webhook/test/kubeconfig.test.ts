@@ -9,12 +9,15 @@ import { after, before, describe, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { type Certificate, makeAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { readKubeconfig } from '../src/kubeconfig.ts';
 import { createPoster } from '../src/post.ts';
 import { createReloadingPoster } from '../src/reloading-poster.ts';
 
-describe('a kubeconfig file', () => {
+const skip = skipWithoutPrograms('openssl');
+
+describe('a kubeconfig file', { skip }, () => {
   let dir: TempDir;
   let authority: Awaited<ReturnType<typeof makeAuthority>>;
   let client: Certificate;

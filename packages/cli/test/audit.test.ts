@@ -12,7 +12,10 @@ import {
   nextHead,
 } from '@colonnade/audit-log';
 import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { bundledCli, type Cli, privateFile } from './support.ts';
+
+const skip = skipWithoutPrograms('python3');
 
 const COUNT = 30;
 const ROTATED = '2026-01-31T12-00-00.000';
@@ -102,7 +105,7 @@ describe('colonnade audit with rotated and compressed files', () => {
     return { ...ended, result: ended.stdout === '' ? {} : (JSON.parse(ended.stdout) as object) };
   };
 
-  test('find shows both users of an impersonated request', async () => {
+  test('find shows both users of an impersonated request', { skip }, async () => {
     const { output } = await cli.terminal(['audit', 'find', '--log', log, '--user', 'jane']);
     assert.match(output, /TIME +USER[\s\S]*ann as jane/u);
   });

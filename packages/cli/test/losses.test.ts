@@ -4,8 +4,11 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type Answers, runWithStub } from './stub-api.ts';
+
+const skip = skipWithoutPrograms('git');
 
 const MINION = '/masters/salt/minions/web-1';
 const minion = { master: 'salt', id: 'web-1', collections: ['linux', 'shop'] };
@@ -88,7 +91,7 @@ test('warns instead of asking once input has ended', async () => {
   assert.match((await runWithStub(words, ANSWERS, '[1]')).notes, /^warning: /u);
 });
 
-test('technique write asks before it deletes a file', async () => {
+test('technique write asks before it deletes a file', { skip }, async () => {
   const [source, target] = [path.join(dir, 'motd'), path.join(dir, 'techniques/c/motd/1')];
   execFileSync('git', ['init', '--quiet', dir]);
   await mkdir(source);

@@ -5,7 +5,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { bundledCli } from './support.ts';
+
+const skip = skipWithoutPrograms('ssh-keygen');
 
 type Files = Readonly<Record<string, string | Buffer>>;
 
@@ -174,7 +177,7 @@ const WITH_SECRETS = {
   'estate/collections/web.yaml': 'pillars: {nginx: !secret }',
 };
 
-test('stand-ins are stable, marked and usable', async (t) => {
+test('stand-ins are stable, marked and usable', { skip }, async (t) => {
   const { render, pillarOf, textOf, save, at, cli } = await open(t, WITH_SECRETS);
   const said = await render('--minion web-1 --minion web-2');
   const named = [...said.matchAll(/^ {2}(\S+) \(/gmu)].map(([, name]) => name);

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { inDays, makeCa } from '../../../services/tls-rotator/test/pki.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { checkCertificates, LIST_CERTIFICATES, splitListing } from '../src/certificate-files.ts';
 
-test('names the file of the certificate that expires first, and advises by who supplied it', async () => {
+const skip = skipWithoutPrograms('openssl');
+
+test('names the file of the certificate that expires first, and advises by who supplied it', {
+  skip,
+}, async () => {
   await using dir = await tempDir('certificate-files');
   const sh = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: dir.path, encoding: 'utf8', stdio: 'pipe' });
@@ -22,7 +27,9 @@ printf %s "$(new 400 long)" >nats/ca.crt; { new 400 long; new 20 short; } >pilla
   assert.throws(() => check(30), /CN=short in files\/pillar-api\/issuer-ca\.crt .*replace that file/u);
 });
 
-test('a short-lived certificate fails only once its renewal is overdue, and hides no other', async () => {
+test('a short-lived certificate fails only once its renewal is overdue, and hides no other', {
+  skip,
+}, async () => {
   await using dir = await tempDir('certificate-files');
   const ca = makeCa(dir.path, 'ca');
   const file = (name: string, from: number, to: number) => ({

@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { redisFiles, sentinelFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
 import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
 import { renewSecrets } from '../src/renew.ts';
 import { writeFiles } from '../src/write-files.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 /** Sets up three hosts with certificates, and two masters (east and west) that have the CA. */
 async function install(t: TestContext) {
@@ -28,7 +31,7 @@ async function install(t: TestContext) {
   return { site, secrets, giveCa, told };
 }
 
-test('a master has an old CA until its files are rewritten', async (t) => {
+test('a master has an old CA until its files are rewritten', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
   assert.deepEqual(mastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
@@ -37,7 +40,7 @@ test('a master has an old CA until its files are rewritten', async (t) => {
   assert.deepEqual(mastersWithOldCa(site), ['west']);
 });
 
-test('a master without a copy of the CA counts only after the CA has changed', async (t) => {
+test('a master without a copy of the CA counts only after the CA has changed', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
   secrets.remove('masters/west/ca.crt');
   assert.deepEqual(mastersWithOldCa(site), []);
@@ -46,7 +49,7 @@ test('a master without a copy of the CA counts only after the CA has changed', a
   assert.deepEqual(mastersWithOldCa(site), ['west']);
 });
 
-test('a master is cut off only if Redis or a Sentinel gets a new certificate', async (t) => {
+test('a master is cut off only if Redis or a Sentinel gets a new certificate', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
   assert.deepEqual(mastersCutOff(site, ['redis-a.example.key']), []);
   assert.deepEqual(mastersCutOff(site, ['ca.key']), []);
@@ -59,14 +62,14 @@ test('a master is cut off only if Redis or a Sentinel gets a new certificate', a
   assert.deepEqual(mastersCutOff(site, []), ['west']);
 });
 
-test('a certificate that expires within 60 days also counts as new', async (t) => {
+test('a certificate that expires within 60 days also counts as new', { skip }, async (t) => {
   const { site, secrets } = await install(t);
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
   assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
 });
 
-test('deploy files warns about each master with an old CA', async (t) => {
+test('deploy files warns about each master with an old CA', { skip }, async (t) => {
   const { site, secrets, giveCa, told } = await install(t);
   secrets.get('root-key');
   const warned = (...renewed: string[]) => {

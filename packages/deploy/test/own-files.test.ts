@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { prepareOwnFiles } from '../src/backup/own-files.ts';
 import { seedBridgeKey } from '../src/bridge-keys.ts';
@@ -19,6 +20,8 @@ import { configDir, isService } from '../src/parts.ts';
 import { changeOf } from '../src/plan.ts';
 import { writePrivate } from '../src/secrets.ts';
 import { writeFiles } from '../src/write-files.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 const DESCRIPTION = `hosts: [a.example]
 settings:
@@ -59,7 +62,7 @@ async function install(t: TestContext) {
   return { site, installed, told, at, lose };
 }
 
-test("recovers all of the operator's files from the hosts, and nothing else", async (t) => {
+test("recovers all of the operator's files from the hosts, and nothing else", { skip }, async (t) => {
   const { site, installed, at, lose } = await install(t);
   assert.deepEqual(lostOwnFiles(site, installed), []);
   lose('files');
@@ -75,7 +78,7 @@ test("recovers all of the operator's files from the hosts, and nothing else", as
   assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });
 
-test('ignores file names from a host that point outside the folder', async (t) => {
+test('ignores file names from a host that point outside the folder', { skip }, async (t) => {
   const { site, installed } = await install(t);
   const changed = installed.map((one) => ({
     ...one,
@@ -88,7 +91,7 @@ test('ignores file names from a host that point outside the folder', async (t) =
   assert.deepEqual(lostOwnFiles(site, changed), []);
 });
 
-test('apply reports a hook that it removes', async (t) => {
+test('apply reports a hook that it removes', { skip }, async (t) => {
   const { site, installed, told, at, lose } = await install(t);
   lose('hooks.d/pillar-changed/10-note');
   reportLostOwnFiles(site, installed);
@@ -102,7 +105,7 @@ test('apply reports a hook that it removes', async (t) => {
   );
 });
 
-test('a file named in a setting must exist, unless deploy writes it', async (t) => {
+test('a file named in a setting must exist, unless deploy writes it', { skip }, async (t) => {
   const { site, installed, lose } = await install(t);
   const naming = (...paths: string[]) => ({
     ...site,
@@ -125,7 +128,7 @@ test('a file named in a setting must exist, unless deploy writes it', async (t) 
   });
 });
 
-test('deploy files warns if a referenced file is missing', async (t) => {
+test('deploy files warns if a referenced file is missing', { skip }, async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('files/crypto-kms/pin');
   writeFiles(site, at('out'));
@@ -135,7 +138,7 @@ test('deploy files warns if a referenced file is missing', async (t) => {
   );
 });
 
-test('apply asks before it removes the client secret from the hosts', async (t) => {
+test('apply asks before it removes the client secret from the hosts', { skip }, async (t) => {
   const { site, installed } = await install(t);
   site.secrets.remove('oidc-client-secret');
   const { changed, notes } = compareSecrets(site, heldCredentials(site, installed));
@@ -158,7 +161,9 @@ const THREE_HOOKS = `mkdir -p hooks.d/a; echo one >hooks.d/a/deployed; chmod 700
 echo two >hooks.d/a/by-hand; ln -s "$PWD/../../colonnade.yaml" hooks.d/a/link
 printf '/var/lib/colonnade/hook-runner/hooks.d/a/%s\\n' deployed link >deployed-hooks`;
 
-test('a restore without hooks.d recovers the deployed hooks from the backup, and ignores symlinks', async (t) => {
+test('a restore without hooks.d recovers the deployed hooks from the backup, and ignores symlinks', {
+  skip,
+}, async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('hooks.d');
   await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
@@ -167,7 +172,7 @@ test('a restore without hooks.d recovers the deployed hooks from the backup, and
   assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
 });
 
-test('a restore reads a backup whose folder has a colon in its name', async (t) => {
+test('a restore reads a backup whose folder has a colon in its name', { skip }, async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('hooks.d');
   backUp(at('localhost:1'), THREE_HOOKS);
@@ -183,7 +188,7 @@ test('a restore reads a backup whose folder has a colon in its name', async (t) 
   assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
 });
 
-test('a restore leaves an existing hooks.d alone, and reports what is missing', async (t) => {
+test('a restore leaves an existing hooks.d alone, and reports what is missing', { skip }, async (t) => {
   const { site, told, at } = await install(t);
   await prepareOwnFiles(site, backUp(at('empty'), 'true'));
   assert.deepEqual(told, []);

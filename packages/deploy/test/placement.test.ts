@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { describeGaps, type Folder, foldersToRestore, foldersToSave } from '../src/backup/folders.ts';
 import type { Manifest } from '../src/backup/manifest.ts';
@@ -17,6 +18,8 @@ import { type Installation, instancesOf, openInstallation } from '../src/install
 import type { Service } from '../src/parts.ts';
 import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
 import { digest, type Files } from '../src/text.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 const THREE = 'hosts: [a, b, c]\n';
 
@@ -51,7 +54,7 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
   assert.match(String(ask({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
 });
 
-test('refuses to move a service if all of its new hosts are unreachable', async (t) => {
+test('refuses to move a service if all of its new hosts are unreachable', { skip }, async (t) => {
   const installed = installedOf(await siteOf(t, THREE), 'hook-runner');
   const moveTo = async (hosts: string) =>
     requireSuccessors(await siteOf(t, `${THREE}instances: {hook-runner: [${hosts}]}`, 'c'), installed);
@@ -59,7 +62,7 @@ test('refuses to move a service if all of its new hosts are unreachable', async 
   await moveTo('b, c');
 });
 
-test('an audit log can move, but not change its role', async (t) => {
+test('an audit log can move, but not change its role', { skip }, async (t) => {
   const installed = installedOf(await siteOf(t, THREE), 'audit-sink');
   const moveTo = async (hosts: string) =>
     checkAuditRoles(await siteOf(t, `${THREE}instances: {audit-sink: [${hosts}]}`), installed);
@@ -100,7 +103,9 @@ test('the error for too many instances names the number of hosts', async (t) => 
   await assert.rejects(siteOf(t, `${THREE}instances: {pillar-merger: 101}`), /at most 100 instances/u);
 });
 
-test('warns about a placement that gives up failover or generations, or has more mergers than cores', async (t) => {
+test('warns about a placement that gives up failover or generations, or has more mergers than cores', {
+  skip,
+}, async (t) => {
   const installed = installedOf(await siteOf(t, `${THREE}instances: {hook-runner: 2}`), 'hook-runner');
   const risksOf = async (instances: string) =>
     listPlacementRisks(
@@ -120,7 +125,7 @@ test('apply prints the address of a host that is up, unless "url" is set', async
   assert.equal(reachableUrlOf(await siteOf(t, `${THREE}url: https://api`, 'a')), 'https://api');
 });
 
-test('doctor tells a runner that missed an apply from one that was changed by hand', async (t) => {
+test('doctor tells a runner that missed an apply from one that was changed by hand', { skip }, async (t) => {
   const site = await siteOf(t, `${THREE}instances: {hook-runner: 2}`);
   const earlier = installedOf(site, 'hook-runner');
   mkdirSync(path.join(site.dir, 'hooks.d/pillar-changed'), { recursive: true });
@@ -130,7 +135,7 @@ test('doctor tells a runner that missed an apply from one that was changed by ha
   assert.match(adviseOnHooks(site, current), /delete the others/u);
 });
 
-test('a Sentinel keeps running if only its permissions changed', async (t) => {
+test('a Sentinel keeps running if only its permissions changed', { skip }, async (t) => {
   const site = await siteOf(t, THREE);
   const sentinel = { part: 'sentinel', host: 'a' } as const;
   const { files, units } = wantedOf(site, sentinel, { folder: '/' });

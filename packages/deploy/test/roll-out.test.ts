@@ -4,10 +4,13 @@ import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { wantedOf } from '../src/hosts/install.ts';
 import { type Instance, openInstallation } from '../src/installation.ts';
 import { rollOut } from '../src/roll-out.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 /**
  * Rolls out to hosts where NATS is running and up to date, but cannot be reached. Stops at the first message.
@@ -46,13 +49,17 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
   await rollOut(site, servers, { release, installed, replacesCredentials: true });
 }
 
-test('an unchanged NATS server is not restarted just because this machine cannot connect to it', async (t) => {
+test('an unchanged NATS server is not restarted just because this machine cannot connect to it', {
+  skip,
+}, async (t) => {
   const said: string[] = [];
   await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 2 ** 20 }, said), { name: 'AbortError' });
   assert.deepEqual(said, ['127.0.0.1: starting or waiting for nats']);
 });
 
-test('a server whose disk is full is neither restarted nor waited for, but the others are started', async (t) => {
+test('a server whose disk is full is neither restarted nor waited for, but the others are started', {
+  skip,
+}, async (t) => {
   const said: string[] = [];
   await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 0, localhost: 2 ** 20 }, said), {
     code: 'unavailable',

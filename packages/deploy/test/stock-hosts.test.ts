@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { shIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { filesOf } from '../src/config/files.ts';
@@ -23,6 +24,8 @@ import { newIssuersOf } from '../src/issuers.ts';
 import { checkOutsideUsers } from '../src/servers/outside-mongodb.ts';
 import { findReplacedRoute } from '../src/servers/spare.ts';
 import { checkRuntimeSources, pendingUploads } from '../src/shipped/upload.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 const [ONE, THREE] = ['hosts: [a]\n', 'hosts: [a, b, c]\n'];
 const URL = 'mongodb://db.example/pillars?replicaSet=rs0';
@@ -57,7 +60,7 @@ const uploadsOf = (site: Installation) => pendingUploads(site).map(({ name, arch
 const startOf = (site: Installation, part: 'nats' | 'crypto-kms' | 'pillar-api') =>
   String(filesOf(site, { part, host: 'a' }).start);
 
-test('a host with adequate programs keeps them, and its start scripts do not change', async (t) => {
+test('a host with adequate programs keeps them, and its start scripts do not change', { skip }, async (t) => {
   const site = await siteOf(t, ONE);
   const before = [startOf(site, 'nats'), startOf(site, 'crypto-kms')];
   assert.deepEqual(judge(site, COMPLETE).faults, []);
@@ -65,7 +68,9 @@ test('a host with adequate programs keeps them, and its start scripts do not cha
   assert.deepEqual([startOf(site, 'nats'), startOf(site, 'crypto-kms')], before);
 });
 
-test('a host gets only the programs that are missing or too old, for its architecture', async (t) => {
+test('a host gets only the programs that are missing or too old, for its architecture', {
+  skip,
+}, async (t) => {
   const [one, three] = [await siteOf(t, ONE), await siteOf(t, THREE)];
   const system = { id: 'debian', version: '12', machine: 'aarch64' };
   assert.deepEqual(judge(one, { ...STOCK, node: 'v18.19.0' }, { system }).faults, []);
@@ -156,7 +161,9 @@ test('only the ports of new processes count as occupied, or need a firewall rule
   assert.match(notes.join(), /ufw is active.* 6380, 8082, 8083, 8084, 8086, 8443, 8444\. /u);
 });
 
-test("with the operator's replica set, no host needs mongod and the services log in there", async (t) => {
+test("with the operator's replica set, no host needs mongod and the services log in there", {
+  skip,
+}, async (t) => {
   const site = await siteOf(t, OUTSIDE);
   assert.deepEqual(hostsOf(site, 'mongodb'), []);
   assert.deepEqual(judge(site, STOCK).faults, []);
@@ -185,7 +192,9 @@ test('an unusable replica set URL is refused without being quoted', async (t) =>
   for (const [text, message] of Object.entries(refusals)) await assert.rejects(siteOf(t, text), { message });
 });
 
-test("with the operator's replica set, the routes of NATS tell which host a spare replaces", async (t) => {
+test("with the operator's replica set, the routes of NATS tell which host a spare replaces", {
+  skip,
+}, async (t) => {
   const site = await siteOf(t, OUTSIDE);
   const installed = instancesOf(site, ['nats'])
     .slice(1)
@@ -216,7 +225,7 @@ test('a unit file is replaced only if its text has changed or it is a symlink, a
   assert.ok(lstatSync(file).isFile());
 });
 
-test('an issuer is new until a host has it', async (t) => {
+test('an issuer is new until a host has it', { skip }, async (t) => {
   const people = '{issuer: "https://id.example", client_id: c, roles: [{group: g, role: admin}]}';
   const site = await siteOf(t, `${ONE}sign_in: {people: ${people}}`);
   const api = { part: 'pillar-api', host: 'a' } as const;

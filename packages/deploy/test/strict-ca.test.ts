@@ -4,12 +4,15 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { findPython } from '../../../test/support/python.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { redisFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
 import { warnOfRejectedCa } from '../src/strict-ca.ts';
 import { writeFiles } from '../src/write-files.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 const HOST = 'a.example';
 const REDIS = `redis-${HOST}`;
@@ -72,7 +75,7 @@ async function install(t: TestContext, commands: string) {
   return { site, cwd, blamed };
 }
 
-test('deploy warns about exactly the certificates that Python 3.14 rejects', async (t) => {
+test('deploy warns about exactly the certificates that Python 3.14 rejects', { skip }, async (t) => {
   const folders: string[] = [];
   for (const [name, [commands, ...culprit]] of Object.entries(CASES)) {
     const { site, cwd, blamed } = await install(t, commands);
@@ -81,15 +84,15 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', asy
     redisFiles(site, HOST);
     folders.push(cwd);
   }
-  const python = await findPython('3.14');
-  if (!/^3\.1[34]\./u.test(python.version)) return t.skip('install micromamba to get Python 3.14');
+  const python = await findPython('3.14').catch(() => undefined);
+  if (!python || !/^3\.1[34]\./u.test(python.version)) return t.skip('install micromamba to get Python 3.14');
   assert.deepEqual(
     execFileSync(python.command, ['-c', HANDSHAKE, ...folders], { encoding: 'utf8' }).match(/\w+/gu),
     Object.values(CASES).map(([, culprit]) => (culprit === undefined ? 'accepted' : 'rejected')),
   );
 });
 
-test('deploy files warns until the CA is reissued with the same key', async (t) => {
+test('deploy files warns until the CA is reissued with the same key', { skip }, async (t) => {
   const { site, cwd, blamed } = await install(t, make('ca', IS_CA));
   site.secrets.get('root-key');
   writeFiles(site, path.join(site.dir, 'out'), []);

@@ -2,12 +2,17 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { filesOf } from '../src/config/files.ts';
 import { openInstallation } from '../src/installation.ts';
 import { listUnseenCertificates } from '../src/unseen-certificates.ts';
 
-test('reports the certificates of proxies, routes and Redis to health, under their issued names', async () => {
+const skip = skipWithoutPrograms('openssl');
+
+test('reports the certificates of proxies, routes and Redis to health, under their issued names', {
+  skip,
+}, async () => {
   await using dir = await tempDir('unseen');
   const file = path.join(dir.path, 'colonnade.yaml');
   await writeFile(file, 'hosts: [a, b, c]\nrelease: r.tar.gz\nexchange: true\n');

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { makeAuthority } from '../../../test/support/certificates.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { checkCaFile, checkKeyPair } from './watch-files.ts';
 
-test("an empty or truncated CA file is unusable, and so is a certificate with another one's key", async () => {
+const skip = skipWithoutPrograms('openssl');
+
+test("an empty or truncated CA file is unusable, and so is a certificate with another one's key", {
+  skip,
+}, async () => {
   await using dir = await tempDir('watch-files');
   const authority = await makeAuthority(dir.path, 'ours');
   const [one, other] = [await authority.issue('one'), await authority.issue('other')];

@@ -5,11 +5,16 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { test } from 'node:test';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createKubeClient } from '../src/kube/client.ts';
 import { makeCa } from './pki.ts';
 
-test('a write sends the rotator as field manager, and its name and version as User-Agent', async () => {
+const skip = skipWithoutPrograms('openssl');
+
+test('a write sends the rotator as field manager, and its name and version as User-Agent', {
+  skip,
+}, async () => {
   await using dir = await tempDir('kube-client');
   const ca = makeCa(dir.path, 'ca');
   const { cert, key } = ca.issue('apiserver');

@@ -5,13 +5,16 @@ import { fileURLToPath } from 'node:url';
 import { canonicalBytes, canonicalText, parseValue, valuesEqual } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { generatedCases } from '../../support/generated-cases.ts';
+import { skipWithoutPrograms } from '../../support/programs.ts';
 import { fc } from '../../support/property.ts';
 import { seed } from '../../support/seed.ts';
+
+const skip = skipWithoutPrograms('python3');
 
 const SCRIPT = fileURLToPath(new URL('json_dumps.py', import.meta.url));
 const COUNT = generatedCases(12_000);
 
-describe(`canonical JSON and Python's json.dumps, seed ${seed}`, () => {
+describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () => {
   test(`${COUNT} values written here come back from Python as the same bytes`, () => {
     const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
     const ours = values.map((value) => Buffer.from(canonicalBytes(value)));

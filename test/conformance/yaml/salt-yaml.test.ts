@@ -7,15 +7,17 @@ import { canonicalText, ValueError, valueFromSaltYaml, valueToYaml } from '@colo
 import { arbitraryValue } from '@colonnade/value/testing';
 import { generatedCases, isSoakTest } from '../../support/generated-cases.ts';
 import { fc } from '../../support/property.ts';
-import { ensureVenv, readRequirements } from '../../support/python.ts';
+import { ensureVenv, readRequirements, skipWithoutSalt } from '../../support/python.ts';
 import { seed } from '../../support/seed.ts';
 import { mergeDocument, roughDocument, scalarDocument } from './generate.ts';
+
+const skip = await skipWithoutSalt();
 
 const SCRIPT = path.join(import.meta.dirname, 'salt_yaml.py');
 const REQUIREMENTS = path.join(import.meta.dirname, '..', '..', 'salt');
 
 for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
-  describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, () => {
+  describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, { skip }, () => {
     test('scalars, as values, keys, items, aliases and in quotes', () =>
       compare(version, sample(scalarDocument, 6000)));
     test('documents with anchors, merge keys and colliding keys', () =>

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
+import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { openGpg } from './gpg.ts';
 
-test('an unusable recipient is reported with its cause, and a full fingerprint needs no trust', async (t) => {
+const skip = skipWithoutPrograms('gpg', 'gpg-agent');
+
+test('an unusable recipient is reported with its cause, and a full fingerprint needs no trust', {
+  skip,
+}, async (t) => {
   await using dir = await tempDir('gpg');
   const env = { PATH: process.env.PATH, GNUPGHOME: dir.path };
   const gpg = (args: string[], input = '') =>

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
@@ -9,13 +10,15 @@ import type { Source } from '../source.ts';
 import { parseSpec } from '../spec.ts';
 import { planFor } from './plan-node.ts';
 
+const skip = skipWithoutPrograms('openssl');
+
 const ISSUER = 'https://issuer.test';
 const CONFIG = `kind: AuthenticationConfiguration\njwt:\n  - issuer:\n      url: ${ISSUER}\n`;
 const FILE_AGE_MS = 60_000;
 
 type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: Journal };
 
-describe('a CA on a node that Go cannot parse', () => {
+describe('a CA on a node that Go cannot parse', { skip }, () => {
   let dir: TempDir;
   let source: Source;
   let [odd, newer] = ['', ''];

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
 import { findLoss, isFingerprintOf, namesHost, readLeaf } from './replacement.ts';
 
+const skip = skipWithoutPrograms('openssl');
+
 const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false, notAfterMs: 0 });
 
-test('a certificate matches its hosts, and a wildcard matches one label', async () => {
+test('a certificate matches its hosts, and a wildcard matches one label', { skip }, async () => {
   await using dir = await tempDir('leaf');
   const ca = makeCa(dir.path, 'ca');
   const names = ['DNS:*.Apps.example', 'IP:10.0.0.1', 'IP:fd00::1'];

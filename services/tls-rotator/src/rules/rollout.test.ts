@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
 import { bundleFor, dropAt, mayDropOld, type TrustFacts } from './rollout.ts';
 
-describe("a node's CA bundle", () => {
+const skip = skipWithoutPrograms('openssl');
+
+describe("a node's CA bundle", { skip }, () => {
   let dir: TempDir;
   let [older, newer] = ['', ''];
   before(async () => {

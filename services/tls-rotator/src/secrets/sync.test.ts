@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
 import type { KubeClient, Secret } from '../kube/client.ts';
 import { createSecretSync, type SyncJob, type SyncWatcher } from './sync.ts';
 import { type TargetView, viewOf } from './write-target.ts';
+
+const skip = skipWithoutPrograms('openssl');
 
 const WATCHER: SyncWatcher = {
   targetMissing() {},
@@ -125,7 +128,9 @@ test('protects the existing certificate of a new target, but not that of a known
   assert.deepEqual((await sync.run(job)).written, [{ namespace: 'late', outcome: 'updated' }]);
 });
 
-test('reports a target whose own ca.crt fit the previous certificate but not the new one', async () => {
+test('reports a target whose own ca.crt fit the previous certificate but not the new one', {
+  skip,
+}, async () => {
   await using dir = await tempDir('target-ca');
   const [first, second, clients] = [
     makeCa(dir.path, 'first'),
