@@ -3,6 +3,8 @@ import { readModules } from '../../test/runner/modules.ts';
 import { SUITES } from '../../test/runner/options.ts';
 import { selectFiles, TEST_FOLDERS } from '../../test/runner/select-files.ts';
 
+/** The runner starts this file itself, to wrap other files' tests. */
+const SHARED_PROCESS = 'test/runner/shared-process.ts';
 const SCRIPT = /\.[cm]?[jt]sx?$/u;
 const NAMED_LIKE_TEST = /[._](?:test|spec)\.\w+$/u;
 /** Importing only `run`, `mock` or a hook from node:test declares no test. */
@@ -17,7 +19,7 @@ const PYTHON_TEST = /^\s*(?:async )?def test/mu;
 export async function checkTestsRun(root: string, files: readonly string[]): Promise<string[]> {
   const modules = readModules(root);
   const selections = await Promise.all(SUITES.map((suite) => selectFiles(root, { suite, paths: [] })));
-  const loaded = new Set(modules.loadedBy(selections.flat()));
+  const loaded = new Set(modules.loadedBy([...selections.flat(), SHARED_PROCESS]));
 
   // The runner starts only TypeScript, so a test in another language needs a file nearby that names and starts it.
   const isStarted = (file: string) => {
