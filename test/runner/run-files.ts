@@ -14,7 +14,16 @@ export async function runFiles(files: readonly string[], options: ProcessOptions
   if (options.stop.aborted) return ended;
   const culprit = results[filesEnded];
   if (culprit === undefined) return await findCulprit(ended, fault, options);
-  return [...ended, fail(culprit, fault), ...(await runFiles(files.slice(filesEnded + 1), options))];
+  const confirmed = await confirm(ended, options);
+  if (options.stop.aborted) return ended;
+  return [...confirmed, fail(culprit, fault), ...(await runFiles(files.slice(filesEnded + 1), options))];
+}
+
+/** Late errors are reported only at the end of a process, so files that passed in one that was cut short run again. */
+async function confirm(results: readonly FileResult[], options: ProcessOptions): Promise<FileResult[]> {
+  const passed = results.filter(({ failures }) => failures.length === 0).map(({ file }) => file);
+  const again = await runFiles(passed, options);
+  return results.map((result) => again.find(({ file }) => file === result.file) ?? result);
 }
 
 /**

@@ -13,6 +13,9 @@ const TEST_LIMIT_MS = 900_000;
 /** A file is stuck if it says nothing for longer than any test may take. */
 const SILENCE_MS = TEST_LIMIT_MS + 30_000;
 
+/** If another test has failed too, this diagnostic is the only sign of an error thrown after its test ended. */
+const LATE_ERROR = /^Error: .* generated asynchronous activity after the test ended/su;
+
 const PRELOAD = new URL('./preload.ts', import.meta.url).href;
 const SHARED_PROCESS = path.join(import.meta.dirname, 'shared-process.ts');
 
@@ -133,6 +136,10 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
     if (nesting === 0) reporting = parts.find(({ file }) => file === name) ?? reporting;
     reporting.tests.take(event);
   };
+  const takeDiagnostic = ({ file, message }: EventData.TestDiagnostic) => {
+    if (file) reporting.output += `${message}\n`;
+    if (LATE_ERROR.test(message)) fault ??= message;
+  };
   return {
     take(event: RunEvent): void {
       switch (event.type) {
@@ -148,8 +155,7 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
           if (event.data.file) hasSummary = true;
           break;
         case 'test:diagnostic':
-          // A diagnostic may be the only explanation for a failure, such as an error thrown after its test ended.
-          if (event.data.file) reporting.output += `${event.data.message}\n`;
+          takeDiagnostic(event.data);
           break;
         case 'test:dequeue':
         case 'test:start':

@@ -117,6 +117,14 @@ it('files that share a process keep their own hooks, mocks, results and output',
   );
 });
 
+for (const [what, body] of Object.entries({ fails: "throw new Error('no')", exits: 'process.exit(0)' })) {
+  it(`a late error counts against its file even if a neighbor ${what}`, async () => {
+    const late = `test('a', () => void setTimeout(() => { throw new Error('late'); }, 20));`;
+    const results = await resultsOf([late, PASSES, `test('b', () => { ${body}; });`]);
+    assert.deepEqual(countsOf(results).flat(), [1, 1, 1, 0, 0, 1]);
+  });
+}
+
 it('a test that waits for an unreferenced timer does not end the shared process', async () => {
   const waits = `test('a', () => new Promise((resolve) => setTimeout(resolve, 50).unref()));`;
   assert.deepEqual(countsOf(await resultsOf([waits, PASSES])).flat(), [1, 0, 1, 0]);
