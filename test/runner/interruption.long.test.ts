@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
+import { startJanitor } from '../support/janitor.ts';
+import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { fixtureTree, testFile } from './fixture-tree.ts';
 
@@ -44,3 +46,16 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     assert.match(stdout, /\n0 passed, 1 failed\n$/u);
   });
 }
+
+test('a network leaves an existing namespace of the same name alone', {
+  skip: skipWithoutNodes(),
+}, async () => {
+  const earlier = await startNetwork(0);
+  await earlier[Symbol.asyncDispose]();
+  const name = earlier.namespace(1);
+  await using janitor = startJanitor();
+  execFileSync('ip', ['netns', 'add', name]);
+  janitor.defer('ip', 'netns', 'del', name);
+  await assert.rejects(startNetwork(1), /File exists/u);
+  assert.ok(existsSync(`/run/netns/${name}`));
+});

@@ -66,11 +66,11 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await ip('link', 'set', bridge, 'up');
     for (let number = 1; number <= nodes; number += 1) {
       const [name, link] = [namespace(number), linkOf(number)];
+      await ip('netns', 'add', name);
       janitor.defer('sh', '-c', REMOVE_NAMESPACE, name);
+      await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
       // A deleted namespace keeps its link until its last socket has timed out.
       janitor.defer('ip', 'link', 'del', link);
-      await ip('netns', 'add', name);
-      await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
       await ip('link', 'set', link, 'master', bridge, 'up');
       await ip('-n', name, 'addr', 'add', `${address(number)}/24`, 'dev', 'eth0');
       await ip('-n', name, 'link', 'set', 'eth0', 'up');
