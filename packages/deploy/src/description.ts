@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
+import { ColonnadeError, DOCTOR_RULE, zSignInBlock, isCompatibility, COMPATIBILITY_RULE } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import { findYamlSlip } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
@@ -33,6 +33,10 @@ const zOpenFiles = z.coerce
   .int('must be a whole number')
   .min(17_000, 'must be at least 17000, or the proxy cannot start');
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
+const zSettings = zVariables.refine(({ COMPATIBILITY }) => isCompatibility(COMPATIBILITY), {
+  path: ['COMPATIBILITY'],
+  error: COMPATIBILITY_RULE,
+});
 
 const zRootKey = z
   .strictObject({
@@ -111,7 +115,7 @@ const zFields = z.strictObject({
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   sign_in: zSignInBlock.optional(),
-  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
+  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zSettings).default({}),
 });
 
 const zDescription = zFields

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Stack } from './stack.ts';
+import { type Compatibility } from '@colonnade/contracts';
 
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
   secrets: Pick<Stack['secrets'], 'busNkeyFiles'>;
@@ -18,7 +19,7 @@ export async function writeCliEnv({
   exchange,
   auditLog,
   secrets,
-}: CliEnvSource): Promise<string> {
+}: CliEnvSource, compatibility: Compatibility): Promise<string> {
   const variables = {
     COLONNADE_URL: api.url,
     COLONNADE_TOKEN_FILE: path.join(dir, 'secrets', 'admin-token'),
@@ -26,6 +27,7 @@ export async function writeCliEnv({
     COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
     COLONNADE_AUDIT_LOG: auditLog,
     ...(exchange && { COLONNADE_EXCHANGE_URL: exchange.url }),
+    ...(compatibility && { COMPATIBILITY: compatibility }),
   };
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quote(value)}\n`);
   const file = path.join(dir, 'cli.env');

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { encodeTree, zExplained } from '@colonnade/contracts';
+import { encodeTree, zExplained, readCompatibility } from '@colonnade/contracts';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
@@ -51,6 +51,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export async function start(options: StartOptions): Promise<void> {
   const { env } = options;
+  const compatibility = readCompatibility(env);
   const began = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
@@ -113,7 +114,7 @@ export async function start(options: StartOptions): Promise<void> {
     [
       formatEndpoints(stack, link),
       [...describeServices(stack), ...warnings].join('\n'),
-      formatNextSteps(stack, await writeCliEnv(stack), options.command),
+      formatNextSteps(stack, await writeCliEnv(stack, compatibility), options.command),
     ].join('\n\n'),
   );
   const stopped = new AbortController();

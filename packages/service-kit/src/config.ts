@@ -1,4 +1,4 @@
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, quantity, type Compatibility, isCompatibility, COMPATIBILITY_RULE } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
 import { filePath, oneOf, type Parse, plainText, portNumber } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
@@ -108,6 +108,17 @@ export function opsSettings(defaultPort: number, serves = 'health and metrics') 
       default: String(defaultPort),
     }),
   };
+}
+
+export const compatibilitySettings = {
+  compatibility: optionalSetting('COMPATIBILITY', parseCompatibility, {
+    help: "`0.4` keeps hooks' files, effects and proposed moves as they were in 0.4.0, for scripts that depend on them",
+  }),
+};
+
+function parseCompatibility(text: string): Compatibility {
+  if (isCompatibility(text)) return text || undefined;
+  throw new Error(COMPATIBILITY_RULE);
 }
 
 export const logSettings = {

@@ -1,6 +1,7 @@
 export {
   busSettings,
   type ConfigOf,
+  compatibilitySettings,
   logSettings,
   opsSettings,
   optionalSecretSetting,

@@ -6,6 +6,7 @@ import {
   type ConfigOf,
   filePath,
   listOf,
+  compatibilitySettings,
   logSettings,
   milliseconds,
   oneOf,
@@ -87,6 +88,7 @@ export const hookRunnerSettings = {
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
   ...opsSettings(8086),
+  ...compatibilitySettings,
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {
     help: 'Log level for generations. Defaults to `LOG_LEVEL`',

@@ -7,6 +7,7 @@ import {
   type ConfigOf,
   filePath,
   listOf,
+  compatibilitySettings,
   logSettings,
   milliseconds,
   networkAddress,
@@ -177,6 +178,7 @@ export const settings = {
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxies, {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
+  ...compatibilitySettings,
   ...logSettings,
 };
 

@@ -192,7 +192,8 @@ export async function createPillarApi(
     schemas,
     references,
     lifecycle,
-    createGate: (parts) => createGate({ ...parts, hasOlderApi: createOlderApiCheck(bus) }),
+    compatibility: config.compatibility,
+    createGate: (parts) => createGate({ ...parts, config, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>

@@ -126,6 +126,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_NATS_CA_FILE: 'CA certificate for the NATS servers',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, like `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, like `--expect`',
+  COMPATIBILITY: '`0.4` makes `render` leave out `colonnade:collections`, as 0.4.0 did',
   HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` also apply',
   BROWSER: 'program that `login` uses to open the issuer’s page',
   EDITOR: 'editor for `pillar edit`; `VISUAL` takes precedence',

@@ -1,5 +1,6 @@
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { readCompatibility } from '@colonnade/contracts';
 
 export const renderCommand = defineCommand({
   path: 'render',
@@ -40,6 +41,7 @@ export const renderCommand = defineCommand({
   ],
   async run(session, { args: { folder }, options }) {
     const { gpg, grains, secrets, collection } = options;
+    const listsCollections = readCompatibility(session.env) !== '0.4';
     if (folder === undefined) {
       if (gpg === undefined)
         throw usageError(
@@ -48,12 +50,12 @@ export const renderCommand = defineCommand({
       if (grains !== undefined || secrets !== undefined || collection.length > 0)
         throw usageError('--grains, --secrets and --collection work only with a FOLDER');
       const { renderFromServer } = await import('./from-server.ts');
-      return await renderFromServer(session, { ...options, gpg });
+      return await renderFromServer(session, { ...options, gpg, listsCollections });
     }
     if (gpg !== undefined)
       throw usageError('--gpg encrypts the real secrets, which only the server has: omit FOLDER');
     // Import lazily, because the help loads every command and doesn't need the key libraries.
     const { renderOffline } = await import('./offline/render.ts');
-    return await renderOffline(session, folder, options);
+    return await renderOffline(session, folder, { ...options, listsCollections });
   },
 });

@@ -22,6 +22,7 @@ type Options = {
   /** Empty for all of the master's minions. */
   minion: readonly string[];
   env: readonly string[];
+  listsCollections: boolean;
 };
 
 /** Salt refuses to run states with this pillar, whereas a minion without a file would run them with an empty one. */
@@ -66,7 +67,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
           if (!opened.has(record)) opened.set(record, await revealPillar(api, record, revealing));
         const { collections, ...built } = build(opened, estate.grains.get(id));
         // Top files may still target collections after Colonnade is gone.
-        yield { id, ...built, status: { collections } };
+        yield { id, ...built, ...(options.listsCollections && { status: { collections } }) };
       } catch (thrown) {
         if (!(thrown instanceof ColonnadeError) || thrown.code !== 'value_invalid') throw thrown;
         failed.push({ id, why: thrown.message });

@@ -9,6 +9,13 @@ import { operation } from './operation.ts';
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
+/** Only proposals have the extra field, because the CLI of 0.3.0 rejects unknown ones in the rows of a plan. */
+const zProposalRow = zChangeRow.extend({
+  /** For a move or a rename: the pillar's previous scope and name. */
+  moved_from: z.strictObject({ scope: z.string(), name: z.string() }).optional(),
+});
+export type ProposalRow = z.output<typeof zProposalRow>;
+
 /** A write that requires approval, or once did. Only `written` includes values. */
 export const zProposalView = z.strictObject({
   id: z.string(),
@@ -36,7 +43,7 @@ export const zProposalView = z.strictObject({
   /** For an emergency write: the protections under which it has not been acknowledged yet. */
   unacknowledged: z.array(z.string()).optional(),
   /** The first 100 records that the proposal changes. */
-  changes: z.array(zChangeRow.pick({ op: true, kind: true, scope: true, path: true })),
+  changes: z.array(zProposalRow.pick({ op: true, kind: true, scope: true, path: true, moved_from: true })),
   changes_more: int(),
   /** An approval counts only while its digest matches the current plan. */
   approvals: z.array(
@@ -69,7 +76,7 @@ export const zProposalView = z.strictObject({
    */
   written: z
     .strictObject({
-      changes: z.array(zChangeRow),
+      changes: z.array(zProposalRow),
       changes_more: int(),
       skipped: z.array(z.string()),
       ...zPlanOutcome.pick({ secrets: true, secrets_more: true }).shape,

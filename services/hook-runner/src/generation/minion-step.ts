@@ -23,8 +23,8 @@ import { STEPS } from './step-times.ts';
 const WAITING_CHARS = 8 * 2 ** 20;
 const BATCHES_AT_ONCE = 4;
 
-type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>;
-type StepDeps = Omit<ActivationContext, 'stateDir' | 'hooksTime'> & {
+type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency' | 'compatibility'>;
+type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTime'> & {
   progress: { minions: number; done: number };
   telemetry: Pick<Telemetry, 'generationWrites'>;
   /** Once this is aborted, no more minions are started. */
@@ -38,7 +38,8 @@ type StepDeps = Omit<ActivationContext, 'stateDir' | 'hooksTime'> & {
 export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;
   const failed: Failure[] = [];
-  const putting = { ...deps, stateDir: config.stateDir, hooksTime: { leftMs: config.generationHooksMs } };
+  const { stateDir, compatibility } = config;
+  const putting = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, putting, failed);
   const digested: Digested[] = [];
   const waiting: NewPolicy[] = [];

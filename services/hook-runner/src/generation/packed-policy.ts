@@ -1,21 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { decode, encodeOrdered } from '@colonnade/contracts';
-import {
-  dropUnsealed,
-  ORIGIN_FILE,
-  POLICY_FILE,
-  type PolicyFolders,
-  parseOrigin,
-  swapFolders,
-  writeNext,
-  zOrigin,
-} from './policy-folders.ts';
+import { decode, encodeOrdered, type Compatibility } from '@colonnade/contracts';
+import { dropUnsealed, ORIGIN_FILE, POLICY_FILE, type PolicyFolders, parseOrigin, swapFolders, writeNext, zOrigin, COLLECTIONS_FILE, parsePolicy } from './policy-folders.ts';
+import { policyText } from './policy-text.ts';
 
 /**
  * Packs a policy folder for the stream that standbys read. The result is deflated, with `generation.json` on the first
- * line and `pillar.json` after it.
+ * line and `pillar.json` after it. The pillar always includes its collections, whatever the standby's release or settings.
  * @returns undefined unless the minion's master serves generations, because other policies can be recompiled
  * @throws Error if a file exists but cannot be read
  */
@@ -23,7 +15,10 @@ export async function packPolicy(folder: string): Promise<Uint8Array | undefined
   const origin = parseOrigin(await readIfThere(path.join(folder, ORIGIN_FILE)));
   if (origin.sources === undefined) return undefined;
   const pillar = await readIfThere(path.join(folder, POLICY_FILE));
-  return pillar && deflateRawSync(`${encodeOrdered(zOrigin, origin)}\n${pillar}`);
+  if (pillar === undefined) return undefined;
+  const collections = await readIfThere(path.join(folder, COLLECTIONS_FILE));
+  const text = collections === undefined ? pillar : policyText(parsePolicy(pillar, collections));
+  return deflateRawSync(`${encodeOrdered(zOrigin, origin)}\n${text}`);
 }
 
 function readIfThere(file: string): Promise<Buffer | undefined> {
@@ -33,11 +28,11 @@ function readIfThere(file: string): Promise<Buffer | undefined> {
 }
 
 /** Unpacks policies and activates them. */
-export async function unpackPolicy(packed: Uint8Array, folders: PolicyFolders): Promise<void> {
+export async function unpackPolicy(packed: Uint8Array, folders: PolicyFolders, compatibility: Compatibility): Promise<void> {
   const both = inflateRawSync(packed).toString();
   const end = both.indexOf('\n');
   const text = both.slice(end + 1);
-  await writeNext(folders, text, decode(zOrigin, both.slice(0, end)));
+  await writeNext(folders, text, decode(zOrigin, both.slice(0, end)), compatibility);
   await swapFolders(folders);
   await dropUnsealed(folders, text);
 }

@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Accepted, decode, encodeOrdered, hooksAccepted } from '@colonnade/contracts';
-import { parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { policyOf, sealedNames, wasSealed } from './policy-text.ts';
+import { type Accepted, decode, encodeOrdered, hooksAccepted, type Compatibility, COLLECTIONS_KEY } from '@colonnade/contracts';
+import { parseValue, type Value, type ValueObject, objectOf, entriesOf, orderedText } from '@colonnade/value';
+import { policyOf, sealedNames, wasSealed, policyText } from './policy-text.ts';
 
 /** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -21,11 +21,30 @@ export function policyFolders(stateDir: string, master: string, minion: string):
 }
 
 export const POLICY_FILE = 'pillar.json';
+/**
+ * With `COMPATIBILITY=0.4`, a minion's collections are here instead of in its pillar. They remain part of its policies,
+ * so that a change of membership still passes the hooks and refreshes the minion.
+ */
+export const COLLECTIONS_FILE = 'colonnade-collections.json';
 
-/** Returns the pillar in a policy folder, or undefined if there is none. */
+/** Returns the pillar in a policy folder with its collections, or undefined if there is none. */
 export async function readPolicy(folder: string): Promise<{ readonly [name: string]: Value } | undefined> {
   const text = await readFile(path.join(folder, POLICY_FILE)).catch(() => undefined);
-  return text === undefined ? undefined : (parseValue(text) as { readonly [name: string]: Value });
+  if (text === undefined) return undefined;
+  return parsePolicy(text, await readFile(path.join(folder, COLLECTIONS_FILE)).catch(() => undefined));
+}
+
+export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {
+  const pillar = parseValue(text) as ValueObject;
+  if (collections === undefined) return pillar;
+  return objectOf([...entriesOf(pillar), [COLLECTIONS_KEY, parseValue(collections)]]);
+}
+
+function filesOf(text: string, compatibility: Compatibility): Record<string, string> {
+  if (compatibility !== '0.4') return { [POLICY_FILE]: text };
+  const { [COLLECTIONS_KEY]: collections, ...pillar } = parseValue(text) as ValueObject;
+  if (collections === undefined) return { [POLICY_FILE]: text };
+  return { [POLICY_FILE]: policyText(pillar), [COLLECTIONS_FILE]: `${orderedText(collections)}\n` };
 }
 
 /** Stored next to the pillar if the minion has rules or its master serves generations. */
@@ -59,7 +78,7 @@ export async function readDigest(folder: string): Promise<string | undefined> {
 }
 
 /** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */
-export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin): Promise<void> {
+export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin, compatibility?: Compatibility): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
   const isMade = await mkdir(next, { mode: 0o700 }).then(
     () => true,
@@ -70,7 +89,8 @@ export async function writeNext({ next }: PolicyFolders, text: string, origin?: 
     await mkdir(next, { recursive: true, mode: 0o700 });
   }
   const options = { flag: 'wx', mode: 0o600, flush: true };
-  await writeFile(path.join(next, POLICY_FILE), text, options);
+  for (const [name, content] of Object.entries(filesOf(text, compatibility)))
+    await writeFile(path.join(next, name), content, options);
   if (origin !== undefined)
     await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zOrigin, origin), options);
 }

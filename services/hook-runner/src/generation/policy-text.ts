@@ -29,6 +29,10 @@ export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: 
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
 }
 
+export function policyText(pillar: Pillar): string {
+  return policyOf({ pillar, secrets: [] }).text;
+}
+
 /**
  * Returns the names and values to compare, with each secret reduced to its ciphertext. The key ID, wrapped key and
  * nonces are left out because key rotation changes them without changing the secret.

@@ -4,16 +4,17 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type TouchedMinion } from '@colonnade/contracts';
-import { fromPlain, type Value } from '@colonnade/value';
+import { ColonnadeError, type TouchedMinion, type Compatibility } from '@colonnade/contracts';
+import { fromPlain, type Value, parseValue } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { createMinionStep } from './minion-step.ts';
-import { policyFolders, repairFolders } from './policy-folders.ts';
+import { policyFolders, repairFolders, readDigest } from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
+import { packPolicy, unpackPolicy } from './packed-policy.ts';
 
 const IDS = ['a', 'b', 'c'];
 const minionOf = (id: string): TouchedMinion => ({
@@ -26,7 +27,7 @@ const minionOf = (id: string): TouchedMinion => ({
 const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', dek_wrapped_b64: 'w' } };
 
 /** Sets up a state folder and database for running generations, each with its own hooks. */
-async function startWorld() {
+async function startWorld(compatibility?: Compatibility) {
   const owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('put')).path;
   const file = path.join(dir, 'hooks.sqlite');
@@ -48,7 +49,7 @@ async function startWorld() {
   ) =>
     createMinionStep(
       false,
-      { stateDir: dir, generationHooksMs, concurrency },
+      { stateDir: dir, generationHooksMs, concurrency, compatibility },
       {
         progress: { minions, done: 0 },
         telemetry: { generationWrites: (_, ...counts) => void announced.push(counts) },
@@ -86,6 +87,33 @@ const names = (store: GenerationStore) => store.swapped().map(({ id }) => id);
 const broken = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
+
+test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the policies and their copies', async () => {
+  await using world = await startWorld('0.4');
+  const store = world.open();
+  const values = '"10":1.0,"9":{"z":1,"2":2},"__proto__":12345678901234567';
+  const generate = (collection: string) => {
+    const pillar = parseValue(`{${values},"colonnade:collections":["${collection}"]}`);
+    return world
+      .stepOf(store, { any: async () => true }, collection, { minions: 1 })
+      .take([{ minion: minionOf('a'), result: { pillar, secrets: [], sources: [] } }]);
+  };
+  const textOf = (id: string) => readFile(path.join(world.foldersOf(id).current, 'pillar.json'), 'utf8');
+  for (const collection of ['web', 'web', 'db']) await generate(collection);
+  assert.deepEqual(world.ran, ['ready web a', 'finished web a', 'ready db a', 'finished db a']);
+
+  const packed = await packPolicy(world.foldersOf('a').current);
+  assert.ok(packed);
+  await unpackPolicy(packed, world.foldersOf('b'), '0.4');
+  await unpackPolicy(packed, world.foldersOf('c'), undefined);
+  assert.deepEqual(await Promise.all(IDS.map(textOf)), [
+    `{${values}}\n`,
+    `{${values}}\n`,
+    `{${values},"colonnade:collections":["db"]}\n`,
+  ]);
+  for (const id of IDS)
+    assert.equal(await readDigest(world.foldersOf(id).current), store.digests().get('east/a'));
+});
 
 describe('activating policies in a batch', () => {
   test('writes, records and reports every minion, and does nothing for unchanged policies', async () => {

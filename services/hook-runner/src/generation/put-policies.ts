@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import type { TouchedMinion } from '@colonnade/contracts';
+import { type TouchedMinion, type Compatibility } from '@colonnade/contracts';
 import { forEachAtOnce } from '../for-each.ts';
 import type { GenerationStore, Swapped } from '../store/generation-store.ts';
 import type { Acceptance } from '../store/shared-policies.ts';
@@ -27,6 +27,7 @@ export type NewPolicy = Swapped & {
 export type ActivationContext = {
   generation: string;
   stateDir: string;
+  compatibility: Compatibility;
   /** The remaining time for node-ready hooks, shared by all minions. */
   hooksTime: { leftMs: number };
   store: GenerationStore;
@@ -112,7 +113,8 @@ export async function putPolicies(
 }
 
 function writeNextOf({ minion, text, origin }: NewPolicy, putting: ActivationContext): Promise<void> {
-  return writeNext(foldersOf(putting, minion), text, origin && { ...origin, generation: putting.generation });
+  const { generation, compatibility } = putting;
+  return writeNext(foldersOf(putting, minion), text, origin && { ...origin, generation }, compatibility);
 }
 
 /**

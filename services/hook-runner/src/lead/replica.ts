@@ -9,10 +9,13 @@ import { refreshFolder } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
 import { minionNamed } from '../store/touches.ts';
 import { DELETION_KEEP_S, readRows } from './copy.ts';
+import { type HookRunnerConfig } from '../config.ts';
 
 /** A replica that falls this far behind may have missed a tombstone. */
 const LONGEST_LAG_MS = (DELETION_KEEP_S - 15) * 1000;
 const FOLDERS_AT_ONCE = 8;
+
+type Config = Pick<HookRunnerConfig, 'stateDir' | 'compatibility'>;
 
 /** A state folder that follows the leader's copy. */
 export type Replica = {
@@ -30,7 +33,7 @@ export type Replica = {
   forget(): void;
 };
 
-export function createReplica(bus: Bus, store: RunStore, stateDir: string): Replica {
+export function createReplica(bus: Bus, store: RunStore, config: Config): Replica {
   let state: { hasPolicies: boolean; afterSeq: number; currentMs: number | undefined } | undefined;
   const isCurrent = () =>
     state?.currentMs !== undefined && performance.now() - state.currentMs < LONGEST_LAG_MS;
@@ -42,7 +45,7 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
     },
     async advance(hasPolicies) {
       if (state?.hasPolicies !== hasPolicies || (state.currentMs !== undefined && !isCurrent())) {
-        await empty(store, stateDir, hasPolicies || state?.hasPolicies === true);
+        await empty(store, config.stateDir, hasPolicies || state?.hasPolicies === true);
         state = { hasPolicies, afterSeq: 0, currentMs: undefined };
       }
       const askedMs = performance.now();
@@ -52,7 +55,7 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
         return false;
       }
       const changed = store.rows.policiesIn(page.rows);
-      if (hasPolicies) await writePolicies(stateDir, changed);
+      if (hasPolicies) await writePolicies(config, changed);
       store.rows.apply(page.rows);
       state.afterSeq = page.lastSeq;
       return true;
@@ -73,7 +76,7 @@ async function empty(store: RunStore, stateDir: string, isShared: boolean): Prom
 }
 
 function writePolicies(
-  stateDir: string,
+  { stateDir, compatibility }: Config,
   changed: ReadonlyMap<string, Uint8Array | undefined>,
 ): Promise<void> {
   return forEachAtOnce([...changed], FOLDERS_AT_ONCE, async ([name, packed]) => {
@@ -81,6 +84,6 @@ function writePolicies(
     // The name comes from the stream, so make sure that it cannot escape `share`.
     if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;
     const folders = policyFolders(stateDir, master, id);
-    await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders));
+    await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders, compatibility));
   });
 }

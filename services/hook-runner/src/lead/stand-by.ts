@@ -18,7 +18,7 @@ const QUIET_POLLS = 5;
 const UNLEASED_MS = TAKEOVER_MS + 10_000;
 
 export type StandbyParts = {
-  config: Pick<HookRunnerConfig, 'stateDir' | 'failover'>;
+  config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'compatibility'>;
   bus: Bus;
   store: RunStore;
   telemetry: Telemetry;
@@ -71,7 +71,7 @@ export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise
 
 function createPoll(parts: StandbyParts): () => Promise<Claim | NextRound> {
   const { config, bus, store, telemetry, lock } = parts;
-  const replica = createReplica(bus, store, config.stateDir);
+  const replica = createReplica(bus, store, config);
   const watch = createWatch(lock);
   const readers = watchReaders(bus);
   const isStandby = config.failover === 'standby';

@@ -1,11 +1,4 @@
-import {
-  AUDIT_APPROVERS,
-  AUDIT_REASON,
-  type Call,
-  ColonnadeError,
-  LIMITS,
-  quantity,
-} from '@colonnade/contracts';
+import { AUDIT_APPROVERS, AUDIT_REASON, type Call, ColonnadeError, LIMITS, quantity, type Compatibility } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { noteChange } from '../estate/audit-changes.ts';
@@ -36,12 +29,12 @@ export function isMet({ approvals, approvedBy }: Need): boolean {
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
-  parts: RotationParts & { events: Pick<Events, 'jobFailed'> },
+  parts: RotationParts & { events: Pick<Events, 'jobFailed'>; config: { compatibility: Compatibility } },
   proposal: Proposal,
   plan: Planned,
   caller: Caller,
 ): Promise<Transition> {
-  const { estate } = parts;
+  const { estate, config } = parts;
   const { content, change, outcome, needs, clock } = plan;
   const lacking = needs.find((need) => !isMet(need));
   if (lacking !== undefined) throw lacksApprovals(lacking, proposal, plan.digest);
@@ -55,7 +48,7 @@ export async function prepareApply(
   });
 
   const atMs = Date.now();
-  const written = nameChanges(await describeChanges(estate.store, outcome?.records ?? []));
+  const written = nameChanges(await describeChanges(estate.store, outcome?.records ?? [], config.compatibility));
   const applied = endProposal({ ...proposal, ...written }, 'applied', by);
   const end = putProposal(applied, { type: 'proposal.applied', by });
   const shared = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;

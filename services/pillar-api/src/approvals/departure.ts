@@ -1,6 +1,6 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import { type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
+import { type Effects, LIMITS, minionEnv, type Compatibility } from '@colonnade/contracts';
 import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -22,6 +22,7 @@ export async function withDeparture(
   references: ReferenceCache,
   records: readonly RecordChange[],
   effects: Effects,
+  compatibility: Compatibility,
 ): Promise<{ effects: Effects; notes: string[] }> {
   const minions = ofKind(records, 'minion');
   const gone = minions.find(({ after }) => after === undefined)?.before;
@@ -29,6 +30,7 @@ export async function withDeparture(
   const { before: replaced, after: successor } = minions.find(({ after }) => after !== undefined) ?? {};
   const { mutations, notes } = await (successor ? asMoved(store, gone, successor) : asDeleted(store, gone));
   const ofHost = await findEffects(store, references, mutations, {
+    compatibility,
     among: [minionEnv(gone.id, gone.master)],
   });
   // A minion that already has the new name may be another host, so its rows stay.

@@ -1,4 +1,4 @@
-import { type ChangeRow, nameScope, readOutline } from '@colonnade/contracts';
+import { type ChangeRow, nameScope, readOutline, type Compatibility, type ProposalRow } from '@colonnade/contracts';
 import { type EstateStore, namedCollections, type PillarDraft } from '@colonnade/estate-store';
 import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
@@ -16,10 +16,10 @@ type Store = Pick<EstateStore, 'getVersion'>;
 type Described = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
 
 /** Describes changed records. Values are shown in their file form, so they contain no secrets. */
-export async function describeChanges(store: Store, records: readonly RecordChange[]): Promise<ChangeRow[]> {
-  const rows: ChangeRow[] = [];
+export async function describeChanges(store: Store, records: readonly RecordChange[], compatibility: Compatibility): Promise<ProposalRow[]> {
+  const rows: ProposalRow[] = [];
   for (const record of records) {
-    if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record)));
+    if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record, compatibility)));
     else if (record.kind !== 'history') rows.push(...rowsOf(compare(record)));
   }
   return rows;
@@ -50,18 +50,23 @@ function visibleRows({ replaced = [], ...compared }: Described): ChangeRow[] {
 async function describeWithVerb(
   store: Store,
   { id, before, after, isPurged, isRestored, deferred }: PillarChange & { id: string },
-): Promise<ChangeRow[]> {
-  const named = (verb: string) => (row: ChangeRow) => ({ ...row, path: `${row.path} (${verb})` });
+  compatibility: Compatibility,
+): Promise<ProposalRow[]> {
+  const named = (verb: string) => (row: ProposalRow) => ({ ...row, path: `${row.path} (${verb})` });
   // A deleted pillar can be purged too.
   if (isPurged) return describePillar(before ?? (await store.getVersion(id)), undefined).map(named('purge'));
-  if (isRestored) return describePillar(before, after).map(named('restore'));
+  if (isRestored) return describePillar(before, after, compatibility).map(named('restore'));
+  if (compatibility === '0.4' && before && after && isMoved(before, after)) {
+    const verb = before.pillarenv === after.pillarenv ? 'rename' : 'move';
+    return describePillar(before, after, compatibility).map(named(verb));
+  }
   if (deferred?.step !== 'unseal' || before === undefined) return describePillar(before, after);
   const path = `${writeReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
   return [{ op: 'update', kind: 'pillar', scope: nameEnv(before.pillarenv), path, secret: true }];
 }
 
 /** `before` is undefined for a new pillar, and `after` for a deleted one. */
-export function describePillar(before: PillarDraft | undefined, after: PillarDraft | undefined): ChangeRow[] {
+export function describePillar(before: PillarDraft | undefined, after: PillarDraft | undefined, compatibility?: Compatibility): ProposalRow[] {
   const place = after ?? before;
   if (place === undefined) return [];
   const [old, now] = [before && pillarForm(before), after && pillarForm(after)];
@@ -75,11 +80,20 @@ export function describePillar(before: PillarDraft | undefined, after: PillarDra
     hidden: [old?.hidden ?? false, now?.hidden ?? false],
     replaced: isSecret ? findReplacedSecrets(place.name, before.value, after.value) : [],
   };
-  if (before === undefined || (before.pillarenv === place.pillarenv && before.name === place.name))
+  if (before === undefined || !isMoved(before, place))
     return rowsOf({ ...described, isSecret });
+  if (compatibility === '0.4') {
+    // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
+    const unseen = visibleRows({ ...described, before: described.after });
+    return [...describePillar(before, undefined), ...describePillar(undefined, after), ...unseen];
+  }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
   const from = { scope: nameEnv(before.pillarenv), name: before.name };
-  return [moveRow(described, from), ...visibleRows(described)];
+  return [{ ...moveRow(described, from), moved_from: from }, ...visibleRows(described)];
+}
+
+function isMoved(before: PillarDraft, after: PillarDraft): boolean {
+  return before.pillarenv !== after.pillarenv || before.name !== after.name;
 }
 
 /** Whether the pillar's secrets have changed. Fields are compared by ID, which changes whenever the value does. */

@@ -1,4 +1,4 @@
-import { type ChangeRow, ColonnadeError, LIMITS, type ProposalState } from '@colonnade/contracts';
+import { type ChangeRow, ColonnadeError, LIMITS, type ProposalState, type Compatibility, type ProposalRow } from '@colonnade/contracts';
 import { type Mutation, type ProtectionRecord, writeProposed } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
@@ -15,6 +15,7 @@ import { close } from './upkeep.ts';
 import { traceOf } from './written.ts';
 
 export type DraftParts = Pick<Estate, 'store' | 'write'> & {
+  config: { compatibility: Compatibility };
   /** Whether a pillar-api from before 0.4.0 is running, which could not compute a newer digest. */
   hasOlderApi(): Promise<boolean>;
 };
@@ -29,14 +30,17 @@ type Draft = Offered & {
 /** The maximum number of changes that a proposal still lists after its values are dropped. */
 const CHANGES_NAMED = 100;
 
-export function nameChanges(rows: readonly ChangeRow[], more = 0): Pick<Proposal, 'changes' | 'changesMore'> {
+export function nameChanges(rows: readonly ProposalRow[], more = 0): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
+  const named = rows.slice(0, CHANGES_NAMED);
+  const moves = named.flatMap(({ scope, path, moved_from: from }) => (from ? { scope, path, from } : []));
   return {
-    changes: rows.slice(0, CHANGES_NAMED).map(({ op, kind, scope, path }) => ({ op, kind, scope, path })),
+    changes: named.map(({ op, kind, scope, path }) => ({ op, kind, scope, path })),
     changesMore: Math.max(0, rows.length - CHANGES_NAMED) + more,
+    moves: moves.length > 0 ? moves : undefined,
   };
 }
 
-export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: ProposalState): Proposal {
+export function draftProposal(draft: Draft, rows: readonly ProposalRow[], state: ProposalState): Proposal {
   const { content, more, author, protections, repository, commit, planned, fileSecrets, renames } = draft;
   const { mutations } = content;
   const createdAtMs = Date.now();
@@ -72,7 +76,7 @@ export async function propose(parts: DraftParts, draft: Draft): Promise<Proposal
   const mutations = await withTicks(store, draft.content.mutations);
   const text = writeProposed({ ...draft.content, mutations });
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
-  const rows = await describeOutdated(store, { ...draft.content, mutations }, true);
+  const rows = await describeOutdated(store, { ...draft.content, mutations }, true, parts.config.compatibility);
   checkReadable(draft, text, rows);
   const offered = await findOffer(store, mutations);
   const sealed = offered && (await store.listRepositories()).length > 0 ? offered : undefined;

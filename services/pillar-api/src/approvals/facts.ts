@@ -1,7 +1,7 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import { type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
+import { type Effects, LIMITS, minionEnv, startCall, type Compatibility } from '@colonnade/contracts';
 import {
   joinMemberships,
   type MinionRecord,
@@ -28,6 +28,7 @@ import { movesMinions } from '../pipeline/records.ts';
 import { withDeparture } from './departure.ts';
 import { findGains } from './gains.ts';
 import { createSecretIds } from './secret-ids.ts';
+import { createMembershipNotes } from './membership-notes.ts';
 
 export type Facts = {
   /**
@@ -51,7 +52,7 @@ type Parts = {
   estate: Estate;
   references: ReferenceCache;
   kms: Pick<Kms, 'listAuthorities'>;
-  config: { requestBudgetMs: number };
+  config: { requestBudgetMs: number; compatibility?: Compatibility };
 };
 type Row = Effects['changes'][number];
 
@@ -87,7 +88,8 @@ export async function previewFacts(
     };
 
   const watch = watchFor(changed, (covering) => covering.flat().length > 0);
-  const watched: WatchedChange = { ...change, watch };
+  const unlisted = createMembershipNotes();
+  const watched: WatchedChange = { ...change, watch: (one) => ({ ...watch(one), addUnlisted: unlisted.add }) };
   const outcome = await estate.preview(watched);
   const { mutations, records } = withRuled(outcome);
   const unguarded: string[] = [];
@@ -112,10 +114,10 @@ export async function previewFacts(
   const gained = [...(gains?.contents ?? []), ...linesOf(gains?.minions ?? [], existed)];
   const shown =
     outcome.effects &&
-    (await withDeparture(store, references, records, withFirst(first.shown, outcome.effects)));
+    (await withDeparture(store, references, records, withFirst(first.shown, outcome.effects), config.compatibility));
   const facts = {
     hash: hash('sha256', first.hash + whole.hash + gained.join('\n')),
-    notes: [...(shown?.notes ?? []), ...(gains?.notes ?? [])],
+    notes: [...(shown?.notes ?? []), ...(gains?.notes ?? []), ...unlisted.result()],
     effects: shown?.effects,
     newlyProtected: whole.shown.affected > 0 ? whole.shown : undefined,
     morePaths: [...first.omitted.union(whole.omitted)].slice(0, LIMITS.proposalPaths),

@@ -55,7 +55,7 @@ export function createGate(estate: DraftParts): Gate {
       throw new ColonnadeError('forbidden', `only ${who} can write in an emergency`, { field: 'emergency' });
     }
     const draft = { ...attempt.offer(), author, protections: held, skipped: await attempt.findSkipped() };
-    const rows = await describeChanges(store, draft.records);
+    const rows = await describeChanges(store, draft.records, estate.config.compatibility);
     const proposal = draftProposal(draft, rows, 'overridden');
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     const record = putProposal(proposal, { type: 'proposal.overridden', by: principal.sub });

@@ -5,8 +5,8 @@ import type { PillarDraft } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { describePillar } from './describe.ts';
 
-function draft(name: string, outline: object): PillarDraft {
-  const value = joinOutline(fromPlain({ $enc: null }), { value: fromPlain(outline), hidden: false });
+function draft(name: string, outline: object, hidden = false): PillarDraft {
+  const value = joinOutline(fromPlain({ $enc: null }), { value: fromPlain(outline), hidden });
   return { pid: 'p', ...rootTarget, name, value, isSecret: true };
 }
 
@@ -22,5 +22,13 @@ test('a moved pillar is a move and a diff, and a removal marker does not make it
       ['update', 'app2 (moved from base app)', false],
       ['create', 'app2:mail', true],
     ],
+  );
+});
+
+test('in the form of 0.4, a move still shows that its pillar is no longer hidden', () => {
+  const rows = describePillar(draft('app', { port: 1 }, true), draft('app2', { port: 1 }), '0.4');
+  assert.deepEqual(
+    rows.map(({ op, path }) => `${op} ${path}`),
+    ['delete app', 'create app2', 'update app2 (hidden)'],
   );
 });

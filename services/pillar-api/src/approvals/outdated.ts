@@ -1,5 +1,5 @@
 // Compares an open proposal with the writes that came after it. Nothing is stored, so the result is always current.
-import { type ChangeRow, type Outline, type ProposalView, parseEnv } from '@colonnade/contracts';
+import { type ChangeRow, type Outline, type ProposalView, parseEnv, type Compatibility, type ProposalRow } from '@colonnade/contracts';
 import {
   kidsOf,
   type Mutation,
@@ -61,7 +61,8 @@ export async function describeOutdated(
   store: Store,
   { mutations }: Content,
   readsAll: boolean,
-): Promise<ChangeRow[]> {
+  compatibility: Compatibility,
+): Promise<ProposalRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
   for (const one of mutations) {
     const pid = pidOf(one);
@@ -71,7 +72,7 @@ export async function describeOutdated(
       pillars.set(pid, readsAll ? await store.getPillar(pid) : undefined);
     else if (base.op !== 'delete') pillars.set(pid, base);
   }
-  return await describeChanges(store, await compareRecords(store, mutations, { pillars }));
+  return await describeChanges(store, await compareRecords(store, mutations, { pillars }), compatibility);
 }
 
 /**

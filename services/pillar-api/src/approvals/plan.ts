@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, startCall, type Compatibility } from '@colonnade/contracts';
 import { type Clock, type Mutation, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
 import { newValueOf, pidOf } from '../effects/mutated.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -40,7 +40,7 @@ export type ReplayParts = {
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>;
   config: { requestBudgetMs: number };
 };
-type Parts = ReplayParts & { references: ReferenceCache };
+type Parts = ReplayParts & { references: ReferenceCache; config: { compatibility?: Compatibility } };
 
 /**
  * @param emergencies those that are not acknowledged yet

@@ -91,8 +91,15 @@ export function acknowledge(
   return unacknowledged(next).length > 0 ? next : endProposal(next, 'overridden', by, reason);
 }
 
+export function viewChanges({ changes, moves = [] }: Proposal): ProposalView['changes'] {
+  return changes.map((row) => {
+    const move = moves.find(({ scope, path }) => scope === row.scope && path === row.path);
+    return move === undefined ? row : { ...row, moved_from: move.from };
+  });
+}
+
 export function viewProposal(proposal: Proposal): ProposalView {
-  const { id, state, reason, changes, repository, commit, ended } = proposal;
+  const { id, state, reason, repository, commit, ended } = proposal;
   return {
     id,
     state,
@@ -103,7 +110,7 @@ export function viewProposal(proposal: Proposal): ProposalView {
     expires_at: viewTime(proposal.expiresAtMs),
     protections: proposal.protections.map((one) => one.id),
     unacknowledged: state === 'overridden' ? unacknowledged(proposal).map((one) => one.id) : undefined,
-    changes,
+    changes: viewChanges(proposal),
     changes_more: proposal.changesMore,
     approvals: proposal.approvals.map(({ person, digest, atMs, reason: why }) => ({
       by: nameOf(person),

@@ -1,12 +1,6 @@
 // Shows what an applied proposal or an emergency wrote. Pillar values come from the history, so that sealing, purging
 // and retention remove them here too.
-import {
-  type ChangeRow,
-  decodeTree,
-  encodeOrdered,
-  type ProposalView,
-  zChangeRow,
-} from '@colonnade/contracts';
+import { type ChangeRow, decodeTree, encodeOrdered, type ProposalView, zChangeRow, type Compatibility } from '@colonnade/contracts';
 import type { Mutation, PillarVersion } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
@@ -16,11 +10,12 @@ import type { Estate } from '../estate/estate.ts';
 import type { Proposal, Trace } from '../estate/stored-proposals.ts';
 import { showRows } from '../git/change-rows.ts';
 import { describePillar } from './describe.ts';
+import { viewChanges } from './proposal.ts';
 
 /** A trace is read with every list of proposals, so it must stay small. */
 const MAX_PILLARS = 100;
 const MAX_ROW_CHARS = 8192;
-/** The suffix that a proposal adds to a path, for moves only up to 0.4.0. The rows from the history lack it. */
+/** The suffix that a proposal adds to a path, for moves only in the form of 0.4.0. The rows from the history lack it. */
 const VERB = / \((?:unseal|move|rename|restore)\)$/u;
 
 export function traceOf(
@@ -47,16 +42,18 @@ export async function readWritten(
   store: Estate['store'],
   principal: Principal,
   proposal: Proposal,
+  compatibility: Compatibility,
 ): Promise<ProposalView['written']> {
-  const { state, trace, changes, changesMore, tick, writtenTick = tick } = proposal;
+  const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
   const mayRead = await selectOn(principal, 'estate:read');
   const readsAll = principal.access.whole.has('estate:read');
   const rows = readsAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   for (const pid of trace.pids) {
     const sides = await readSides(store, pid, writtenTick);
-    if (sides?.every((side) => side === undefined || mayRead(side))) rows.push(...describePillar(...sides));
+    if (sides?.every((side) => side === undefined || mayRead(side))) rows.push(...describePillar(...sides, compatibility));
   }
+  const changes = viewChanges(proposal);
   const keyOf = ({ kind, scope, path }: (typeof changes)[number]) =>
     `${kind}\0${scope}\0${path.replace(VERB, '')}`;
   const paths = new Map(changes.map((one) => [keyOf(one), one.path]));

@@ -1,12 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import {
-  ColonnadeError,
-  type Effects,
-  type MergeWarning,
-  type Misfit,
-  minionEnv,
-  parseEnv,
-} from '@colonnade/contracts';
+import { ColonnadeError, type Effects, type MergeWarning, type Misfit, minionEnv, parseEnv, type Compatibility } from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, PillarRecord, SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -54,6 +47,8 @@ export type Watcher = {
   identify: Convert;
   wants(member: Member): boolean;
   add(member: Member, shown: readonly Outcome[], exact: readonly Outcome[]): void;
+  /** Receives the rows of memberships that the effects leave out, for all minions. */
+  addUnlisted?(minion: string, joined: readonly Outcome[]): void;
 };
 export type Watch = (change: EstateChange) => Watcher;
 /** A change whose preview is observed minion by minion. It must set `showsEffects`. */
@@ -61,6 +56,8 @@ export type WatchedChange = Change & { watch?: Watch };
 
 type Options = {
   watch?: Watch | undefined;
+  /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
+  compatibility?: Compatibility;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */
   firstBroken?: boolean;
   /** Validates pillars against their schemas. If omitted, schemas are not checked. */
@@ -226,8 +223,8 @@ async function compareAll(
   const mayBreak = (name: string) =>
     held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
   const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || mayBreak(name))));
-  const showsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
-  if (names.size === 0 && !showsMemberships) return tally.result();
+  const findsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
+  if (names.size === 0 && !findsMemberships) return tally.result();
 
   const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
   const read: typeof readBoth = async (scopes) => {
@@ -289,6 +286,7 @@ async function compareAll(
   await judge.judgeNew(ofNew);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
+  const hidesMemberships = options.compatibility === '0.4';
   const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
   const surprises = options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
   const searched = options.within ?? (fromNothing ? [BASE_ENV] : changed);
@@ -302,7 +300,7 @@ async function compareAll(
       const scope = minionEnv(minion.id, minion.master);
       coverage?.addMinion(minion);
       const groups = comparer.groupsOf(collections, minion.master);
-      const joined = showsMemberships ? compareMemberships(collections) : [];
+      const joined = findsMemberships ? compareMemberships(collections) : [];
       const isReached =
         fromNothing ||
         joined.length > 0 ||
@@ -321,10 +319,11 @@ async function compareAll(
       const hasOwn = own.some((side) => side.has(scope));
       const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
       const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
-      // The watcher doesn't get these rows, so that they change neither what an approval covers nor its limits.
+      if (hidesMemberships) watcher?.addUnlisted?.(keyOf(minion), joined);
+      // These rows bypass `watch`, so that they change neither what an approval covers nor its limits.
       tally.add(
         { minion: keyOf(minion) },
-        [...outcomes, ...joined],
+        hidesMemberships ? outcomes : [...outcomes, ...joined],
         coverage?.counterFor(minion.collections),
       );
       if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);

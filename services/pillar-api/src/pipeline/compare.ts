@@ -1,4 +1,4 @@
-import type { Effects, MergeWarning } from '@colonnade/contracts';
+import { type Effects, type MergeWarning, type Compatibility } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CoverageOf } from '../effects/coverage.ts';
 import type { Dependencies } from '../effects/dependencies.ts';
@@ -19,6 +19,7 @@ export type EffectParts = {
   references: ReferenceCache;
   schemas: SchemaRunner;
   clock: KnownClock;
+  compatibility?: Compatibility;
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
@@ -46,7 +47,7 @@ export async function compareMinions(
   }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<Outcome, 'records'>,
   verdicts: Verdicts,
 ): Promise<Compared> {
-  const { store, references, schemas } = parts;
+  const { store, references, schemas, compatibility } = parts;
   const mayBreakReferences = async () =>
     !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, records));
   const mayBreakSchemas = async () =>
@@ -73,6 +74,7 @@ export async function compareMinions(
   const warnings: MergeWarning[] = [];
   const fitting = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
   const effects = await findEffects(store, references, mutations, {
+    compatibility,
     firstBroken,
     watch,
     signal,

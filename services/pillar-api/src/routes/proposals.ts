@@ -53,6 +53,7 @@ type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
 /** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(parts: Parts): readonly Route[] {
   const { estate, signInSettings } = parts;
+  const { compatibility } = parts.config;
   const inTurn = createTurns();
   const readEmergencies = createEmergencyReader(estate);
   const rights = () => ({ store: estate.store, references: parts.references });
@@ -124,16 +125,17 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     }),
     implement('GET /proposals/:id', async (input) => {
       const { proposal } = await find(input);
-      const written = await readWritten(estate.store, input.principal, proposal);
+      const written = await readWritten(estate.store, input.principal, proposal, compatibility);
       return { body: { ...(await viewCurrent(estate.store, proposal)), written } };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
-      const changes = planned.outcome
-        ? await describeChanges(estate.store, records)
-        : await describeOutdated(estate.store, planned.content, readsAll(input.principal));
+      const rows = planned.outcome
+        ? await describeChanges(estate.store, records, compatibility)
+        : await describeOutdated(estate.store, planned.content, readsAll(input.principal), compatibility);
+      const changes = rows.map(({ moved_from: _, ...row }) => row);
       const notes = readsAll(input.principal)
         ? [...(await notesOnProposal(parts, proposal, records)), ...(planned.facts?.notes ?? [])]
         : [];

@@ -14,7 +14,7 @@ import { type Choice, chooseFleet, type Fleet } from './fleet.ts';
 import { readGrains } from './grains.ts';
 import { readTestValues } from './test-values.ts';
 
-type Options = Choice & { out: string; grains: string | undefined; secrets: string | undefined };
+type Options = Choice & { out: string; grains: string | undefined; secrets: string | undefined; listsCollections: boolean };
 
 /**
  * Writes a pillar tree from an estate's files.
@@ -50,7 +50,7 @@ export async function renderOffline(
   for (const gap of fleet.gaps) out.note(`warning: ${gap}`);
 
   const compiler = createCompiler(estate, options.env, supplied);
-  const count = await writeTree(options.out, compileAll(fleet, compiler, out.note), {
+  const count = await writeTree(options.out, compileAll(fleet, compiler, options, out.note), {
     signal,
     note: out.note,
   });
@@ -80,6 +80,7 @@ export async function renderOffline(
 function* compileAll(
   { master, minions }: Fleet,
   { compile }: Compiler,
+  { listsCollections }: Options,
   note: (text: string) => void,
 ): Generator<RenderedMinion> {
   const failed: Failure[] = [];
@@ -91,7 +92,7 @@ function* compileAll(
       try {
         const { collections, ...compiled } = compile(minion);
         // The guard state stops a run whose pillar lacks this key. It has no clock, so that renders can be compared.
-        const status = { bridge: 'ok', collections, master };
+        const status = { bridge: 'ok', ...(listsCollections && { collections }), master };
         if (failed.length === 0) yield { id, ...compiled, status };
       } catch (thrown) {
         if (!(thrown instanceof ColonnadeError)) throw thrown;

@@ -1,0 +1,26 @@
+import { quantity } from '@colonnade/contracts';
+import type { Outcome } from '../effects/compare.ts';
+import { createTally } from '../effects/tally.ts';
+
+/**
+ * Describes the memberships that `COMPATIBILITY=0.4` leaves out of the effects. Approvers must still see them, because
+ * they can decide which states a minion gets.
+ */
+export function createMembershipNotes(): {
+  add(minion: string, joined: readonly Outcome[]): void;
+  result(): string[];
+} {
+  const tally = createTally();
+  return {
+    add: (minion, joined) => tally.add({ minion }, joined),
+    result() {
+      const { changes, more } = tally.result();
+      const notes = changes.map(({ before, after, count, minions }) => {
+        const deed = after === undefined ? `leave ${before}` : `join ${after}`;
+        const others = count > minions.length ? ' and others' : '';
+        return `${quantity(count, 'minion')} will ${deed}, which Salt can target: ${minions.join(', ')}${others}.`;
+      });
+      return more ? [...notes, 'Other memberships change too.'] : notes;
+    },
+  };
+}
