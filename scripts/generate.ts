@@ -1,4 +1,5 @@
 // `npm run generate` writes every generated file. The order matters, because later files are built from earlier ones.
+await import('./write-version.ts');
 await import('./write-lists.ts');
 await import('./write-openapi.ts');
 await import('./write-asyncapi.ts');

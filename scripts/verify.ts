@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
+import manifest from '../package.json' with { type: 'json' };
 import { checkCycles } from './checks/cycles.ts';
 import { checkEstateWrites } from './checks/estate-writes.ts';
 import { checkImports } from './checks/imports.ts';
@@ -16,6 +17,7 @@ import { checkTestsRun } from './checks/tests-run.ts';
 import { trackedFiles } from './checks/tracked-files.ts';
 import { LISTS } from './lists.ts';
 import { REFERENCE_PAGES } from './reference/pages.ts';
+import { findVersionCopies } from './version-copies.ts';
 
 const root = path.dirname(import.meta.dirname);
 
@@ -36,6 +38,7 @@ const checks: Check[] = [
   { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
+  { name: 'the copies of the version', run: () => checkReference(root, findVersionCopies(root, manifest.version)) },
   { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
   {
     name: 'only the pipeline writes the estate',

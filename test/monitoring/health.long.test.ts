@@ -30,6 +30,7 @@ import { natsForTests } from '../support/servers.ts';
 import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 
 const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
 const DAY_MS = 86_400_000;
@@ -338,7 +339,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   const nkeySeed = seedOf('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
-    { name: 'hook-runner', version: '0.5.0', description: 'leads too' },
+    { name: 'hook-runner', version: VERSION, description: 'leads too' },
     [],
   );
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);

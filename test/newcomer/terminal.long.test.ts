@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 
@@ -65,7 +66,7 @@ test("the README's terminal commands run as written alongside npm start", {
     const script = await linesOfReadme();
     const { stdout } = await promisify(execFile)('sh', ['-e', '-c', script], { cwd: dir.path, env });
     assert.match(stdout, /name +greeting[\s\S]*good morning/u);
-    assert.match(stdout, /pillar-api +0\.5\.0/u);
+    assert.match(stdout, new RegExp(`pillar-api +${VERSION}`, 'u'));
   } finally {
     started.kill('SIGTERM');
     await ended;

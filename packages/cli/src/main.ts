@@ -1,8 +1,6 @@
 import { configureProxy } from './host/proxy.ts';
 import { run } from './run.ts';
-
-/** The CLI's version is the same as the repository's. */
-const VERSION = '0.5.0';
+import { VERSION } from '@colonnade/service-kit/version';
 
 void configureProxy(process.env).then(async () => {
   const code = await run(process.argv.slice(2), process.env, VERSION);

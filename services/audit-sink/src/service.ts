@@ -25,6 +25,7 @@ import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
 
@@ -32,7 +33,7 @@ export type AuditSinkDeps = { logger: Logger };
 
 const SERVICE = {
   name: 'audit-sink',
-  version: '0.5.0',
+  version: VERSION,
   description: 'Writes the audit stream into a log, and sends it to a webhook.',
 } as const;
 const MEGABYTE = 1024 * 1024;

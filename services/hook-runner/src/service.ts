@@ -29,6 +29,7 @@ import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 import { createRunnerVitals, type ReadVitals } from './vitals.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 export type HookRunner = Running & { url: string };
 
@@ -164,7 +165,7 @@ function serve(
     failed_events: store.retries.count(),
   });
   return bus.serve(
-    { name: 'hook-runner', version: '0.5.0', description, readVitals, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: VERSION, description, readVitals, onHandled: telemetry.handled },
     routes.map((one) => onlyWhileLeading(one, isHeld)),
   );
 }

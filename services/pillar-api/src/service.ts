@@ -67,8 +67,9 @@ import { createSubscriptions } from './subscriptions/exchange.ts';
 import { createTaskIdentities } from './tasks/task-identities.ts';
 import { createTaskStates } from './tasks/task-states.ts';
 import { createEvents } from './telemetry.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
-const SERVICE = { name: 'pillar-api', version: '0.5.0', description: 'Owns the estate; HTTP' } as const;
+const SERVICE = { name: 'pillar-api', version: VERSION, description: 'Owns the estate; HTTP' } as const;
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
   const place = placeOf(config);

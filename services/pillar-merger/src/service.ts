@@ -49,6 +49,7 @@ import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
 import { createMergerVitals, type MergerVitals } from './vitals.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 export type Merger = Running & { url: string };
 
@@ -287,7 +288,7 @@ function serveBus(
   return bus.serve(
     {
       name: 'pillar-merger',
-      version: '0.5.0',
+      version: VERSION,
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
       readVitals,
       fitness,

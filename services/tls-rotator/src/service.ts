@@ -25,6 +25,7 @@ import { createRoutes } from './routes.ts';
 import { createSecretSync } from './secrets/sync.ts';
 import type { Allowed } from './spec.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 export type TlsRotator = Running & { url: string };
 export type TlsRotatorDeps = { logger: Logger };
@@ -32,7 +33,7 @@ export type TlsRotatorDeps = { logger: Logger };
 const LEASE_NAME = 'tls-rotator';
 const SERVICE = {
   name: 'tls-rotator',
-  version: '0.5.0',
+  version: VERSION,
   description: 'Rotates the TLS material of a Kubernetes ingress.',
   // Keep this low, because each plan inspects every node over SSH.
   maxInFlight: 8,

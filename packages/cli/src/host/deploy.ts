@@ -2,7 +2,6 @@ import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import type { Finding, Installation } from '@colonnade/deploy';
 import { fromPlain } from '@colonnade/value';
-import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -11,6 +10,7 @@ import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 const FILE = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
@@ -286,7 +286,7 @@ async function open(
   // Import lazily, because this package loads every server's client library, which other commands don't need.
   const deploy = await import('@colonnade/deploy');
   const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
-    version: manifest.version,
+    version: VERSION,
     signal,
     say: out.note,
     recoveryKey: options['recovery-key'],

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Step, StepContext } from '../support.ts';
+import { VERSION } from '@colonnade/service-kit/version';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
@@ -38,7 +39,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'status',
     args: () => [],
-    shows: /audit-sink +0\.5\.0[\s\S]*pillar-api +0\.5\.0[\s\S]*AUDIT[\s\S]*AUDIT\/file +\d+/,
+    shows: new RegExp(`audit-sink +${VERSION}.*pillar-api +${VERSION}.*AUDIT.*AUDIT/file +\\d+`, 'su'),
     reads: true,
   },
   {
