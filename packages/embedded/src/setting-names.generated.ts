@@ -61,6 +61,7 @@ export const SETTING_NAMES = {
     'AUDIT_STRICT_POLICY',
     'AUDIT_MODE',
     'TRUSTED_PROXIES',
+    'COMPATIBILITY',
     'LOG_LEVEL',
   ],
   'pillar-merger': [
@@ -209,6 +210,7 @@ export const SETTING_NAMES = {
     'HOST_NAME',
     'OPS_HOST',
     'OPS_PORT',
+    'COMPATIBILITY',
     'LOG_LEVEL',
     'GENERATION_LOG_LEVEL',
   ],
