@@ -2,7 +2,13 @@
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-const FILES = ['README.md', 'Dockerfile', 'docs/**/*.md', 'infra/kubernetes/**/*.yaml', 'infra/salt/pyproject.toml'];
+const FILES = [
+  'README.md',
+  'Dockerfile',
+  'docs/**/*.md',
+  'infra/kubernetes/**/*.yaml',
+  'infra/salt/pyproject.toml',
+];
 
 /** The text that precedes a copy. Anywhere else, a version refers to that particular release, and stays. */
 const PREFIXES = [

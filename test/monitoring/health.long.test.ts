@@ -22,6 +22,7 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { examineBridgeKeys, mastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
 import { makeCa } from '../../services/tls-rotator/test/pki.ts';
 import { outsideOf } from '../events/world.ts';
@@ -30,7 +31,6 @@ import { natsForTests } from '../support/servers.ts';
 import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { VERSION } from '../../packages/service-kit/src/version.ts';
 
 const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
 const DAY_MS = 86_400_000;

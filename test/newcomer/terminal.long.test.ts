@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { VERSION } from '../../packages/service-kit/src/version.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 

@@ -66,6 +66,12 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
     assert.match(textOf('web-1'), /word: of-dev/u);
   });
 
+  await t.test('COMPATIBILITY=0.4 leaves out the collections', async () => {
+    assert.match(textOf('web-1'), /^colonnade:/mu);
+    await run(`${RENDER} --minion web-1`, 0, { COMPATIBILITY: '0.4' });
+    assert.doesNotMatch(textOf('web-1'), /^colonnade:/mu);
+  });
+
   await t.test(
     'minions that fail to merge are all named, and only their state runs are refused',
     async () => {

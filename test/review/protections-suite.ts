@@ -333,6 +333,9 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       await run('lead', `proposal get ${renaming}`),
       /Changes\n +~ collection prod +store \(moved from collection prod shop\) +\(secret\)\nEffects/u,
     );
+    const { changes, plan } = JSON.parse(await run('lead', `proposal get ${renaming} --json`));
+    assert.deepEqual(changes[0].moved_from, { scope: 'collection prod', name: 'shop' });
+    assert.equal(plan.changes[0].moved_from, undefined, 'the CLI of 0.3.0 would reject the plan');
     await run('admin', `proposal close ${renaming}`);
   });
 

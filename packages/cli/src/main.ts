@@ -1,6 +1,6 @@
+import { VERSION } from '@colonnade/service-kit/version';
 import { configureProxy } from './host/proxy.ts';
 import { run } from './run.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 void configureProxy(process.env).then(async () => {
   const code = await run(process.argv.slice(2), process.env, VERSION);

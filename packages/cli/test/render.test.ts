@@ -223,3 +223,12 @@ test('--secrets supplies values by path or as a nested mapping', async (t) => {
     [5432, [{ word: 'one' }], 'app:two@db', { user: 'www', key: 'three' }, 'four'],
   );
 });
+
+test('COMPATIBILITY=0.4 leaves out the collections, and a typo is refused', async (t) => {
+  const { render, pillarOf, cli } = await open(t);
+  const set = (COMPATIBILITY: string) => (args: readonly string[]) =>
+    cli.pipe(args, { env: { COMPATIBILITY } });
+  assert.match(await render('', 2, set('0,4')), /COMPATIBILITY must be exactly 0\.4, or unset/u);
+  await render('', 0, set('0.4'));
+  assert.deepEqual(pillarOf('web-1').colonnade, { bridge: 'ok', master: 'east' });
+});

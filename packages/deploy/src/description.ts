@@ -1,6 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { ColonnadeError, DOCTOR_RULE, zSignInBlock, isCompatibility, COMPATIBILITY_RULE } from '@colonnade/contracts';
+import {
+  COMPATIBILITY_RULE,
+  ColonnadeError,
+  DOCTOR_RULE,
+  isCompatibility,
+  zSignInBlock,
+} from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import { findYamlSlip } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import type { Compatibility } from '@colonnade/contracts';
 import type { Stack } from './stack.ts';
-import { type Compatibility } from '@colonnade/contracts';
 
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
   secrets: Pick<Stack['secrets'], 'busNkeyFiles'>;
@@ -12,14 +12,10 @@ type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'
  * taken. The file contains the paths of secrets, but no secrets.
  * @returns the path of the file
  */
-export async function writeCliEnv({
-  dir,
-  api,
-  nats,
-  exchange,
-  auditLog,
-  secrets,
-}: CliEnvSource, compatibility: Compatibility): Promise<string> {
+export async function writeCliEnv(
+  { dir, api, nats, exchange, auditLog, secrets }: CliEnvSource,
+  compatibility: Compatibility,
+): Promise<string> {
   const variables = {
     COLONNADE_URL: api.url,
     COLONNADE_TOKEN_FILE: path.join(dir, 'secrets', 'admin-token'),

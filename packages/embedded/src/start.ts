@@ -3,7 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { encodeTree, zExplained, readCompatibility } from '@colonnade/contracts';
+import { encodeTree, readCompatibility, zExplained } from '@colonnade/contracts';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';

@@ -1,4 +1,10 @@
-import { ColonnadeError, quantity, type Compatibility, isCompatibility, COMPATIBILITY_RULE } from '@colonnade/contracts';
+import {
+  COMPATIBILITY_RULE,
+  ColonnadeError,
+  type Compatibility,
+  isCompatibility,
+  quantity,
+} from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
 import { filePath, oneOf, type Parse, plainText, portNumber } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';

@@ -13,6 +13,7 @@ import {
 } from '@colonnade/service-kit';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
@@ -25,7 +26,6 @@ import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
 

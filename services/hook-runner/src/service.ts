@@ -13,6 +13,7 @@ import {
 } from '@colonnade/service-kit';
 import { checkWritable, startFitness } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
@@ -29,7 +30,6 @@ import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 import { createRunnerVitals, type ReadVitals } from './vitals.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 export type HookRunner = Running & { url: string };
 

@@ -5,9 +5,9 @@ import { OIDC_ALGORITHMS } from '@colonnade/identity';
 import {
   busSettings,
   type ConfigOf,
+  compatibilitySettings,
   filePath,
   listOf,
-  compatibilitySettings,
   logSettings,
   milliseconds,
   networkAddress,

@@ -15,6 +15,7 @@ import {
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { findStuckProtections } from './approvals/approvers.ts';
@@ -67,7 +68,6 @@ import { createSubscriptions } from './subscriptions/exchange.ts';
 import { createTaskIdentities } from './tasks/task-identities.ts';
 import { createTaskStates } from './tasks/task-states.ts';
 import { createEvents } from './telemetry.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 const SERVICE = { name: 'pillar-api', version: VERSION, description: 'Owns the estate; HTTP' } as const;
 

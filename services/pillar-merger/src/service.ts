@@ -25,6 +25,7 @@ import {
 } from '@colonnade/service-kit';
 import { type Fitness, startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
@@ -49,7 +50,6 @@ import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
 import { createMergerVitals, type MergerVitals } from './vitals.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 export type Merger = Running & { url: string };
 

@@ -11,6 +11,7 @@ import {
 } from '@colonnade/service-kit';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import type { TlsRotatorConfig } from './config.ts';
 import { type Controller, startController } from './controller.ts';
@@ -25,7 +26,6 @@ import { createRoutes } from './routes.ts';
 import { createSecretSync } from './secrets/sync.ts';
 import type { Allowed } from './spec.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 export type TlsRotator = Running & { url: string };
 export type TlsRotatorDeps = { logger: Logger };

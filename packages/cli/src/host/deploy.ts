@@ -1,6 +1,7 @@
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import type { Finding, Installation } from '@colonnade/deploy';
+import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -10,7 +11,6 @@ import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
-import { VERSION } from '@colonnade/service-kit/version';
 
 const FILE = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },

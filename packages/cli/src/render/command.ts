@@ -1,6 +1,6 @@
+import { readCompatibility } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { readCompatibility } from '@colonnade/contracts';
 
 export const renderCommand = defineCommand({
   path: 'render',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Step, StepContext } from '../support.ts';
 import { VERSION } from '@colonnade/service-kit/version';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);

@@ -1,8 +1,19 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { decode, encodeOrdered, type Compatibility } from '@colonnade/contracts';
-import { dropUnsealed, ORIGIN_FILE, POLICY_FILE, type PolicyFolders, parseOrigin, swapFolders, writeNext, zOrigin, COLLECTIONS_FILE, parsePolicy } from './policy-folders.ts';
+import { type Compatibility, decode, encodeOrdered } from '@colonnade/contracts';
+import {
+  COLLECTIONS_FILE,
+  dropUnsealed,
+  ORIGIN_FILE,
+  POLICY_FILE,
+  type PolicyFolders,
+  parseOrigin,
+  parsePolicy,
+  swapFolders,
+  writeNext,
+  zOrigin,
+} from './policy-folders.ts';
 import { policyText } from './policy-text.ts';
 
 /**
@@ -28,7 +39,11 @@ function readIfThere(file: string): Promise<Buffer | undefined> {
 }
 
 /** Unpacks policies and activates them. */
-export async function unpackPolicy(packed: Uint8Array, folders: PolicyFolders, compatibility: Compatibility): Promise<void> {
+export async function unpackPolicy(
+  packed: Uint8Array,
+  folders: PolicyFolders,
+  compatibility: Compatibility,
+): Promise<void> {
   const both = inflateRawSync(packed).toString();
   const end = both.indexOf('\n');
   const text = both.slice(end + 1);

@@ -1,8 +1,15 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Accepted, decode, encodeOrdered, hooksAccepted, type Compatibility, COLLECTIONS_KEY } from '@colonnade/contracts';
-import { parseValue, type Value, type ValueObject, objectOf, entriesOf, orderedText } from '@colonnade/value';
-import { policyOf, sealedNames, wasSealed, policyText } from './policy-text.ts';
+import {
+  type Accepted,
+  COLLECTIONS_KEY,
+  type Compatibility,
+  decode,
+  encodeOrdered,
+  hooksAccepted,
+} from '@colonnade/contracts';
+import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { policyOf, policyText, sealedNames, wasSealed } from './policy-text.ts';
 
 /** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -78,7 +85,12 @@ export async function readDigest(folder: string): Promise<string | undefined> {
 }
 
 /** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */
-export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin, compatibility?: Compatibility): Promise<void> {
+export async function writeNext(
+  { next }: PolicyFolders,
+  text: string,
+  origin?: Origin,
+  compatibility?: Compatibility,
+): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
   const isMade = await mkdir(next, { mode: 0o700 }).then(
     () => true,

@@ -4,17 +4,17 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type TouchedMinion, type Compatibility } from '@colonnade/contracts';
-import { fromPlain, type Value, parseValue } from '@colonnade/value';
+import { ColonnadeError, type Compatibility, type TouchedMinion } from '@colonnade/contracts';
+import { fromPlain, parseValue, type Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { createMinionStep } from './minion-step.ts';
-import { policyFolders, repairFolders, readDigest } from './policy-folders.ts';
-import { createStopwatch } from './step-times.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
+import { policyFolders, readDigest, repairFolders } from './policy-folders.ts';
+import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
 const minionOf = (id: string): TouchedMinion => ({

@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import { type TouchedMinion, type Compatibility } from '@colonnade/contracts';
+import type { Compatibility, TouchedMinion } from '@colonnade/contracts';
 import { forEachAtOnce } from '../for-each.ts';
 import type { GenerationStore, Swapped } from '../store/generation-store.ts';
 import type { Acceptance } from '../store/shared-policies.ts';

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { zMasterId, zMinionId } from '@colonnade/contracts';
+import type { HookRunnerConfig } from '../config.ts';
 import { forEachAtOnce } from '../for-each.ts';
 import { unpackPolicy } from '../generation/packed-policy.ts';
 import { policyFolders, removeFolders } from '../generation/policy-folders.ts';
@@ -9,7 +10,6 @@ import { refreshFolder } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
 import { minionNamed } from '../store/touches.ts';
 import { DELETION_KEEP_S, readRows } from './copy.ts';
-import { type HookRunnerConfig } from '../config.ts';
 
 /** A replica that falls this far behind may have missed a tombstone. */
 const LONGEST_LAG_MS = (DELETION_KEEP_S - 15) * 1000;

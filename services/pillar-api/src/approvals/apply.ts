@@ -1,4 +1,12 @@
-import { AUDIT_APPROVERS, AUDIT_REASON, type Call, ColonnadeError, LIMITS, quantity, type Compatibility } from '@colonnade/contracts';
+import {
+  AUDIT_APPROVERS,
+  AUDIT_REASON,
+  type Call,
+  ColonnadeError,
+  type Compatibility,
+  LIMITS,
+  quantity,
+} from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { noteChange } from '../estate/audit-changes.ts';
@@ -48,7 +56,9 @@ export async function prepareApply(
   });
 
   const atMs = Date.now();
-  const written = nameChanges(await describeChanges(estate.store, outcome?.records ?? [], config.compatibility));
+  const written = nameChanges(
+    await describeChanges(estate.store, outcome?.records ?? [], config.compatibility),
+  );
   const applied = endProposal({ ...proposal, ...written }, 'applied', by);
   const end = putProposal(applied, { type: 'proposal.applied', by });
   const shared = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;

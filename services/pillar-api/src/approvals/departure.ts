@@ -1,6 +1,6 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import { type Effects, LIMITS, minionEnv, type Compatibility } from '@colonnade/contracts';
+import { type Compatibility, type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
 import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';

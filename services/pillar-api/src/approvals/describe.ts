@@ -1,4 +1,10 @@
-import { type ChangeRow, nameScope, readOutline, type Compatibility, type ProposalRow } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  type Compatibility,
+  nameScope,
+  type ProposalRow,
+  readOutline,
+} from '@colonnade/contracts';
 import { type EstateStore, namedCollections, type PillarDraft } from '@colonnade/estate-store';
 import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
@@ -16,7 +22,11 @@ type Store = Pick<EstateStore, 'getVersion'>;
 type Described = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
 
 /** Describes changed records. Values are shown in their file form, so they contain no secrets. */
-export async function describeChanges(store: Store, records: readonly RecordChange[], compatibility: Compatibility): Promise<ProposalRow[]> {
+export async function describeChanges(
+  store: Store,
+  records: readonly RecordChange[],
+  compatibility: Compatibility,
+): Promise<ProposalRow[]> {
   const rows: ProposalRow[] = [];
   for (const record of records) {
     if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record, compatibility)));
@@ -66,7 +76,11 @@ async function describeWithVerb(
 }
 
 /** `before` is undefined for a new pillar, and `after` for a deleted one. */
-export function describePillar(before: PillarDraft | undefined, after: PillarDraft | undefined, compatibility?: Compatibility): ProposalRow[] {
+export function describePillar(
+  before: PillarDraft | undefined,
+  after: PillarDraft | undefined,
+  compatibility?: Compatibility,
+): ProposalRow[] {
   const place = after ?? before;
   if (place === undefined) return [];
   const [old, now] = [before && pillarForm(before), after && pillarForm(after)];
@@ -80,8 +94,7 @@ export function describePillar(before: PillarDraft | undefined, after: PillarDra
     hidden: [old?.hidden ?? false, now?.hidden ?? false],
     replaced: isSecret ? findReplacedSecrets(place.name, before.value, after.value) : [],
   };
-  if (before === undefined || !isMoved(before, place))
-    return rowsOf({ ...described, isSecret });
+  if (before === undefined || !isMoved(before, place)) return rowsOf({ ...described, isSecret });
   if (compatibility === '0.4') {
     // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
     const unseen = visibleRows({ ...described, before: described.after });

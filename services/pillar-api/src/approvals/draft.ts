@@ -1,4 +1,11 @@
-import { type ChangeRow, ColonnadeError, LIMITS, type ProposalState, type Compatibility, type ProposalRow } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  ColonnadeError,
+  type Compatibility,
+  LIMITS,
+  type ProposalRow,
+  type ProposalState,
+} from '@colonnade/contracts';
 import { type Mutation, type ProtectionRecord, writeProposed } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
@@ -30,7 +37,10 @@ type Draft = Offered & {
 /** The maximum number of changes that a proposal still lists after its values are dropped. */
 const CHANGES_NAMED = 100;
 
-export function nameChanges(rows: readonly ProposalRow[], more = 0): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
+export function nameChanges(
+  rows: readonly ProposalRow[],
+  more = 0,
+): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
   const named = rows.slice(0, CHANGES_NAMED);
   const moves = named.flatMap(({ scope, path, moved_from: from }) => (from ? { scope, path, from } : []));
   return {
@@ -76,7 +86,12 @@ export async function propose(parts: DraftParts, draft: Draft): Promise<Proposal
   const mutations = await withTicks(store, draft.content.mutations);
   const text = writeProposed({ ...draft.content, mutations });
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
-  const rows = await describeOutdated(store, { ...draft.content, mutations }, true, parts.config.compatibility);
+  const rows = await describeOutdated(
+    store,
+    { ...draft.content, mutations },
+    true,
+    parts.config.compatibility,
+  );
   checkReadable(draft, text, rows);
   const offered = await findOffer(store, mutations);
   const sealed = offered && (await store.listRepositories()).length > 0 ? offered : undefined;

@@ -1,7 +1,7 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import { type Effects, LIMITS, minionEnv, startCall, type Compatibility } from '@colonnade/contracts';
+import { type Compatibility, type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
 import {
   joinMemberships,
   type MinionRecord,
@@ -27,8 +27,8 @@ import { withRuled } from '../pipeline/evaluate.ts';
 import { movesMinions } from '../pipeline/records.ts';
 import { withDeparture } from './departure.ts';
 import { findGains } from './gains.ts';
-import { createSecretIds } from './secret-ids.ts';
 import { createMembershipNotes } from './membership-notes.ts';
+import { createSecretIds } from './secret-ids.ts';
 
 export type Facts = {
   /**
@@ -89,7 +89,10 @@ export async function previewFacts(
 
   const watch = watchFor(changed, (covering) => covering.flat().length > 0);
   const unlisted = createMembershipNotes();
-  const watched: WatchedChange = { ...change, watch: (one) => ({ ...watch(one), addUnlisted: unlisted.add }) };
+  const watched: WatchedChange = {
+    ...change,
+    watch: (one) => ({ ...watch(one), addUnlisted: unlisted.add }),
+  };
   const outcome = await estate.preview(watched);
   const { mutations, records } = withRuled(outcome);
   const unguarded: string[] = [];
@@ -114,7 +117,13 @@ export async function previewFacts(
   const gained = [...(gains?.contents ?? []), ...linesOf(gains?.minions ?? [], existed)];
   const shown =
     outcome.effects &&
-    (await withDeparture(store, references, records, withFirst(first.shown, outcome.effects), config.compatibility));
+    (await withDeparture(
+      store,
+      references,
+      records,
+      withFirst(first.shown, outcome.effects),
+      config.compatibility,
+    ));
   const facts = {
     hash: hash('sha256', first.hash + whole.hash + gained.join('\n')),
     notes: [...(shown?.notes ?? []), ...(gains?.notes ?? []), ...unlisted.result()],

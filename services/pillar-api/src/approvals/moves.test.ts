@@ -4,6 +4,8 @@ import { joinOutline, rootTarget } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { describePillar } from './describe.ts';
+import { nameChanges } from './draft.ts';
+import { viewChanges } from './proposal.ts';
 
 function draft(name: string, outline: object, hidden = false): PillarDraft {
   const value = joinOutline(fromPlain({ $enc: null }), { value: fromPlain(outline), hidden });
@@ -31,4 +33,11 @@ test('in the form of 0.4, a move still shows that its pillar is no longer hidden
     rows.map(({ op, path }) => `${op} ${path}`),
     ['delete app', 'create app2', 'update app2 (hidden)'],
   );
+});
+
+test('the source of a move is stored outside its row, so that earlier releases can still show the proposal', () => {
+  const stored = JSON.parse(JSON.stringify(nameChanges(describePillar(draft('app', {}), draft('app2', {})))));
+  const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'app2 (moved from base app)' };
+  assert.deepEqual(stored.changes, [row]);
+  assert.deepEqual(viewChanges(stored), [{ ...row, moved_from: { scope: 'base', name: 'app' } }]);
 });

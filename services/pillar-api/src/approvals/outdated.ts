@@ -1,5 +1,12 @@
 // Compares an open proposal with the writes that came after it. Nothing is stored, so the result is always current.
-import { type ChangeRow, type Outline, type ProposalView, parseEnv, type Compatibility, type ProposalRow } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  type Compatibility,
+  type Outline,
+  type ProposalRow,
+  type ProposalView,
+  parseEnv,
+} from '@colonnade/contracts';
 import {
   kidsOf,
   type Mutation,

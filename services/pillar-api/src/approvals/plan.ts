@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, startCall, type Compatibility } from '@colonnade/contracts';
+import { ColonnadeError, type Compatibility, LIMITS, startCall } from '@colonnade/contracts';
 import { type Clock, type Mutation, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
 import { newValueOf, pidOf } from '../effects/mutated.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';

@@ -1,6 +1,13 @@
 // Shows what an applied proposal or an emergency wrote. Pillar values come from the history, so that sealing, purging
 // and retention remove them here too.
-import { type ChangeRow, decodeTree, encodeOrdered, type ProposalView, zChangeRow, type Compatibility } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  type Compatibility,
+  decodeTree,
+  encodeOrdered,
+  type ProposalView,
+  zChangeRow,
+} from '@colonnade/contracts';
 import type { Mutation, PillarVersion } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
@@ -51,7 +58,8 @@ export async function readWritten(
   const rows = readsAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   for (const pid of trace.pids) {
     const sides = await readSides(store, pid, writtenTick);
-    if (sides?.every((side) => side === undefined || mayRead(side))) rows.push(...describePillar(...sides, compatibility));
+    if (sides?.every((side) => side === undefined || mayRead(side)))
+      rows.push(...describePillar(...sides, compatibility));
   }
   const changes = viewChanges(proposal);
   const keyOf = ({ kind, scope, path }: (typeof changes)[number]) =>

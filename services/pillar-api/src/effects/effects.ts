@@ -1,5 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Effects, type MergeWarning, type Misfit, minionEnv, parseEnv, type Compatibility } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type Compatibility,
+  type Effects,
+  type MergeWarning,
+  type Misfit,
+  minionEnv,
+  parseEnv,
+} from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, PillarRecord, SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';

@@ -1,5 +1,5 @@
 // The stored form of a proposal, and how to read it.
-import { type ProposalState, type ProposalView, type ProposalRow } from '@colonnade/contracts';
+import type { ProposalRow, ProposalState, ProposalView } from '@colonnade/contracts';
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
 import { everyRow } from './estate.ts';

@@ -1,4 +1,4 @@
-import { type Effects, type MergeWarning, type Compatibility } from '@colonnade/contracts';
+import type { Compatibility, Effects, MergeWarning } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CoverageOf } from '../effects/coverage.ts';
 import type { Dependencies } from '../effects/dependencies.ts';

@@ -1,7 +1,7 @@
 import https from 'node:https';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
+import { VERSION as RELEASE } from '@colonnade/service-kit/version';
 import { KubeConfig } from '@kubernetes/client-node';
-import { VERSION } from '@colonnade/service-kit/version';
 
 type KubeRequest = {
   query?: Readonly<Record<string, string>>;
@@ -119,7 +119,7 @@ function send({ options, agent }: Access, url: string, method: string, how: Kube
   const headers: Record<string, string> = {
     accept: 'application/json',
     ...(options.headers as Record<string, string>),
-    'user-agent': `${FIELD_MANAGER}/${VERSION}`,
+    'user-agent': `${FIELD_MANAGER}/${RELEASE}`,
   };
   const payload = body === undefined ? undefined : JSON.stringify(body);
   if (payload !== undefined) headers['content-type'] = type;

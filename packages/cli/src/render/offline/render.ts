@@ -14,7 +14,12 @@ import { type Choice, chooseFleet, type Fleet } from './fleet.ts';
 import { readGrains } from './grains.ts';
 import { readTestValues } from './test-values.ts';
 
-type Options = Choice & { out: string; grains: string | undefined; secrets: string | undefined; listsCollections: boolean };
+type Options = Choice & {
+  out: string;
+  grains: string | undefined;
+  secrets: string | undefined;
+  listsCollections: boolean;
+};
 
 /**
  * Writes a pillar tree from an estate's files.
