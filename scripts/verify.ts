@@ -11,6 +11,7 @@ import { checkLoops } from './checks/loops.ts';
 import { checkMachinePaths } from './checks/machine-paths.ts';
 import { checkOpenApi } from './checks/openapi.ts';
 import { checkPackedLines } from './checks/packed-lines.ts';
+import { checkPython } from './checks/python.ts';
 import { checkReadmes } from './checks/readmes.ts';
 import { checkReference } from './checks/reference.ts';
 import { checkTestsRun } from './checks/tests-run.ts';
@@ -32,13 +33,17 @@ const checks: Check[] = [
     '--no-progress',
     '--no-config-hints',
   ]),
+  { name: 'Python (ruff, mypy)', run: async () => checkPython(root, await trackedFiles(root)) },
   { name: 'a README for every package and service', run: async () => checkReadmes(await trackedFiles(root)) },
   { name: 'no import points upwards', run: async () => checkImports(root, await trackedFiles(root)) },
   { name: 'no import cycles', run: async () => checkCycles(root, await trackedFiles(root)) },
   { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
-  { name: 'the copies of the version', run: () => checkReference(root, findVersionCopies(root, manifest.version)) },
+  {
+    name: 'the copies of the version',
+    run: () => checkReference(root, findVersionCopies(root, manifest.version)),
+  },
   { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
   {
     name: 'only the pipeline writes the estate',
