@@ -61,7 +61,7 @@ test('COMPATIBILITY=0.4', async (t) => {
   await run('protection set web --collection web --approver lead');
 
   await t.test('a new membership is still held, and its approver is told', async () => {
-    const line = 'minion add web-1 --master east --collection shop';
+    const line = 'minion add east web-1 --collection shop';
     await run(line, 5);
     const { id } = await run(`${line} --propose --reason Join`, 9);
     const { plan } = await run(`proposal get ${id}`);

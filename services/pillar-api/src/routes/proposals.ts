@@ -52,8 +52,7 @@ type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(parts: Parts): readonly Route[] {
-  const { estate, signInSettings } = parts;
-  const { compatibility } = parts.config;
+  const { estate, config, signInSettings } = parts;
   const inTurn = createTurns();
   const readEmergencies = createEmergencyReader(estate);
   const rights = () => ({ store: estate.store, references: parts.references });
@@ -125,7 +124,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     }),
     implement('GET /proposals/:id', async (input) => {
       const { proposal } = await find(input);
-      const written = await readWritten(estate.store, input.principal, proposal, compatibility);
+      const written = await readWritten(estate.store, input.principal, proposal, config.compatibility);
       return { body: { ...(await viewCurrent(estate.store, proposal)), written } };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
@@ -133,8 +132,13 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const planned = await plan(proposal);
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
       const rows = planned.outcome
-        ? await describeChanges(estate.store, records, compatibility)
-        : await describeOutdated(estate.store, planned.content, readsAll(input.principal), compatibility);
+        ? await describeChanges(estate.store, records, config.compatibility)
+        : await describeOutdated(
+            estate.store,
+            planned.content,
+            readsAll(input.principal),
+            config.compatibility,
+          );
       const changes = rows.map(({ moved_from: _, ...row }) => row);
       const notes = readsAll(input.principal)
         ? [...(await notesOnProposal(parts, proposal, records)), ...(planned.facts?.notes ?? [])]
