@@ -83,7 +83,8 @@ export async function findFacts(
     ruled: writeRuled([]),
     effects: await findEffects(store, references, mutations, { watch }),
   });
-  const parts = { estate: { store, preview }, references } as unknown as Parameters<typeof previewFacts>[0];
+  type FactsParts = Parameters<typeof previewFacts>[0];
+  const parts = { estate: { store, preview }, references, config: {} } as unknown as FactsParts;
   const change = { door: 'pillar', actor: actorNamed('ann'), mutations } as const;
   return (await previewFacts(parts, change, Number.MAX_SAFE_INTEGER)).facts;
 }
