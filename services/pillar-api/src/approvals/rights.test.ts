@@ -202,12 +202,12 @@ test('refuses a proposal that an approver could not review in full', () => {
 });
 
 test('a proposal is applied only if no shared scope has changed since it was planned', async () => {
-  const estate = { store: {} };
+  const parts = { estate: { store: {} }, config: {} };
   const content = { mutations: [], events: [] };
   const plan = { clock: { tick: 7 }, content, change: content, needs: [] } as unknown as Planned;
   const author = oldToken('author');
   const proposal = proposalOf(author, { id: 'one', reason: 'Why' });
-  const { change } = await prepareApply({ estate } as never, proposal, plan, reviewerOf(author) as never);
+  const { change } = await prepareApply(parts as never, proposal, plan, reviewerOf(author) as never);
   assert.deepEqual(
     change.proposal?.ending?.mutations.filter(({ kind }) => kind !== 'proposal.put'),
     [{ kind: 'scope.requireSharedUnchanged', since: 7 }],
