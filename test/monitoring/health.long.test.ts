@@ -22,6 +22,7 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { examineBridgeKeys, mastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
 import { makeCa } from '../../services/tls-rotator/test/pki.ts';
 import { outsideOf } from '../events/world.ts';
@@ -338,7 +339,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   const nkeySeed = seedOf('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
-    { name: 'hook-runner', version: '0.5.0', description: 'leads too' },
+    { name: 'hook-runner', version: VERSION, description: 'leads too' },
     [],
   );
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);

@@ -5,6 +5,7 @@ import { OIDC_ALGORITHMS } from '@colonnade/identity';
 import {
   busSettings,
   type ConfigOf,
+  compatibilitySettings,
   filePath,
   listOf,
   logSettings,
@@ -177,6 +178,7 @@ export const settings = {
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxies, {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
+  ...compatibilitySettings,
   ...logSettings,
 };
 

@@ -1,8 +1,8 @@
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import type { Finding, Installation } from '@colonnade/deploy';
+import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
-import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -286,7 +286,7 @@ async function open(
   // Import lazily, because this package loads every server's client library, which other commands don't need.
   const deploy = await import('@colonnade/deploy');
   const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
-    version: manifest.version,
+    version: VERSION,
     signal,
     say: out.note,
     recoveryKey: options['recovery-key'],
