@@ -58,7 +58,7 @@ const { stack } = world;
 const { adminToken } = stack.secrets;
 const { admin, register } = outsideOf(stack);
 await register('shop', { subscription: { events: ['pillar.*'], webhook: shopUrl } });
-const { lines, untilNamed } = watchHealth(stack.api.url, adminToken);
+const { lines, warnings, untilNamed } = watchHealth(stack.api.url, adminToken);
 const until = (what: string, holds: () => Promise<unknown>) =>
   waitFor(what, () => holds().then(() => true), { limitMs: 180_000, everyMs: 1000 });
 const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
@@ -195,13 +195,14 @@ describe('flows', { concurrency: true }, () => {
     const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${mayEnd} ]; do sleep 1; done\n`;
     await writeFile(hook, script, { mode: 0o755 });
     await admin('POST /pillars', { tgt_type: 'root', name: 'hooked', value: 1 });
-    await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u);
+    await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u, 'warnings');
     // This event answers the reader's last open pull.
     await admin('POST /pillars', { tgt_type: 'root', name: 'behind', value: 1 });
     await until('an active reader', async () =>
       assert.doesNotMatch(await readStatus(), /EVENTS\S* has no active reader/u),
     );
     await writeFile(mayEnd, '');
+    await until('no warning', async () => assert.doesNotMatch(await warnings(), /10-hangs/u));
     await untilGone(/10-hangs/u);
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -154,8 +154,13 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
   await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
   await chmod(hook, 0o644);
-  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u);
-  await rm(hook);
+  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u, 'warnings');
+  await untilGone(/is skipped/u);
+  const veto = path.join(stack.hooksDir, 'node-pre-deletion', '10-vetoes');
+  await mkdir(path.dirname(veto), { recursive: true });
+  await rename(hook, veto);
+  await untilNamed('skipped_hook', /The hook node-pre-deletion\/10-vetoes is skipped/u);
+  await rm(veto);
   await untilGone(/is skipped/u);
   const folder = path.join(stack.hooksDir, 'tls-rotated');
   await rm(folder, { recursive: true, force: true });

@@ -20,19 +20,20 @@ export function watchHealth(url: string, token: string) {
     const { problems } = await report();
     return problems.map(({ title, detail }) => `${title}. ${detail}`).join('\n');
   };
+  const warnings = async (): Promise<string> => ((await report()).warnings ?? []).join('\n');
   /** Waits for a line in the health report, and for the metric that triggers its alert. */
-  const untilNamed = (check: HealthCheckName, line: RegExp) =>
+  const untilNamed = (check: HealthCheckName, line: RegExp, among: 'problems' | 'warnings' = 'problems') =>
     waitFor(
       String(line),
       async () => {
-        assert.match(await lines(), line);
+        assert.match(await (among === 'problems' ? lines() : warnings()), line);
         const metric = new RegExp(`^colonnade_health_problem\\{check="${check}"`, 'mu');
         assert.match(await (await get('/metrics')).text(), metric);
         return true;
       },
       { limitMs: 120_000, everyMs: 500 },
     );
-  return { report, lines, untilNamed };
+  return { report, lines, warnings, untilNamed };
 }
 
 /** Starts a lone pillar-api on the bus. Its store is an empty SQLite file, unless `env` sets `STORE_URL`. */

@@ -29,7 +29,7 @@ test('health lists the processes on each host, and says which hook-runner leads'
   assert.match(text, /^host a +hook-runner \(leader\), pillar-api\nhost b +hook-runner \(standby\)$/mu);
 });
 
-test('health summarizes what is fine, and says which checks a problem makes unknown', async () => {
+test('piped health has every row alongside the summaries, and says which checks a problem makes unknown', async () => {
   const api = (started_at: string) => ({ name: 'pillar-api', version: '0.4.0', started_at });
   const body = {
     problems: [
@@ -45,8 +45,13 @@ test('health summarizes what is fine, and says which checks a problem makes unkn
     'problems: 1',
     'now: The store is unreachable. Start it. Until then, these checks are unknown: token.',
     'pillar-api: 0.4.0, 2 processes, the newest since 2027',
+    'pillar-api: 0.4.0, since 2026',
+    'pillar-api: 0.4.0, since 2027',
     'Redis: 2 of 3 members working',
+    'AUDIT/reader-0: 0 waiting',
     'AUDIT/reader-7: 7 waiting',
     'certificates: 2, and the first expires 2028 (certificate of 2028)',
+    'certificate of 2028: expires 2028',
+    'certificate of 2029: expires 2029',
   ]);
 });

@@ -5,13 +5,16 @@ import { callApi } from './servers/http.ts';
 import { messageOf } from './text.ts';
 
 /**
- * Repeats the problems of `colonnade health` as warnings, so that they do not change doctor's exit code.
+ * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code.
  * @param reader the installation with a token for the API
  */
 export async function listHealthProblems(api: string, reader: Promise<Installation>): Promise<Finding[]> {
   const details = await reader
     .then((doctor) => callApi<HealthReport>(doctor, `${api}/health`))
-    .then(({ problems }) => problems.map((one) => `${one.urgency}: ${describeProblem(one)}`))
+    .then(({ problems, warnings = [] }) => [
+      ...problems.map((one) => `${one.urgency}: ${describeProblem(one)}`),
+      ...warnings,
+    ])
     .catch((thrown: unknown) => [`unknown, because pillar-api gave no report: ${messageOf(thrown)}`]);
   return details.map((detail) => ({ check: 'health', ok: true, warning: true, detail }));
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { OwnVitals } from '@colonnade/contracts';
 import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
-import { HOOK_EVENT_NAMES } from './run/hook-events.ts';
+import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { findSkippedHooks } from './run/skipped-hooks.ts';
@@ -13,6 +13,7 @@ import { findSkippedHooks } from './run/skipped-hooks.ts';
 export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<OwnVitals>;
 
 const MOST_SKIPPED = 20;
+const CAN_VETO = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVENTS[event].veto));
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
@@ -26,7 +27,7 @@ export function createRunnerVitals(config: Config): ReadVitals {
   };
 }
 
-type HookVitals = { hooks_digest: string; skipped_hooks: string[] };
+type HookVitals = { hooks_digest: string; skipped_hooks: string[]; skipped_vetoes: string[] };
 
 /**
  * Creates a function that hashes the names and contents of the enabled hooks, so that hosts can be compared, and lists
@@ -49,18 +50,23 @@ function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Prom
     const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await digestOf(file).catch(() => '')]),
     );
-    const skipped = (await findSkippedHooks(folder, ignored)).map((name) => `${event}/${name}`);
-    return { enabled, skipped };
+    const skipped = await findSkippedHooks(folder, ignored);
+    return { enabled, skipped: skipped.map((name) => ({ file: `${event}/${name}`, meant: event })) };
   };
   return async () => {
     const all = await Promise.all(
       HOOK_EVENT_NAMES.map((event) => inspect(event).catch(() => ({ enabled: [[event]], skipped: [] }))),
     );
-    const misplaced = (await findMisplacedHooks(hooksDir, ignoredSuffixes)).map(({ file }) => file);
+    const misplaced = await findMisplacedHooks(hooksDir, ignoredSuffixes);
+    const skipped = [...all.flatMap((one) => one.skipped), ...misplaced]
+      // Harmless files must not crowd out a lost veto.
+      .sort((a, b) => Number(CAN_VETO.has(b.meant)) - Number(CAN_VETO.has(a.meant)))
+      .slice(0, MOST_SKIPPED);
     const described = JSON.stringify(all.flatMap(({ enabled }) => enabled));
     return {
       hooks_digest: createHash('sha256').update(described).digest('hex'),
-      skipped_hooks: [...all.flatMap(({ skipped }) => skipped), ...misplaced].slice(0, MOST_SKIPPED),
+      skipped_hooks: skipped.map(({ file }) => file),
+      skipped_vetoes: skipped.filter(({ meant }) => CAN_VETO.has(meant)).map(({ file }) => file),
     };
   };
 }

@@ -28,3 +28,17 @@ test('the vitals name the files that were meant to run but are skipped, and no o
     ['20-script', '30-binary', '60-link'].map((name) => `node-post-deletion/${name}`),
   );
 });
+
+test('skipped vetoes are told apart, even in a misspelled folder or behind many other files', async () => {
+  await using dir = await tempDir('hooks');
+  const vetoes = ['policy-generation-node-ready/10-check', 'node-pre-deleton/10-guard'];
+  const others = Array.from({ length: 25 }, (_, i) => `node-post-acceptance/common-${i}.sh`);
+  for (const name of [...vetoes, ...others]) {
+    const file = path.join(dir.path, name);
+    await mkdir(path.dirname(file), { recursive: true });
+    await writeFile(file, '#!/bin/sh\n', { mode: name.endsWith('guard') ? 0o755 : 0o644 });
+  }
+  const config = { stateDir: dir.path, hooksDir: dir.path, ignoredSuffixes: [] };
+  const { hook_runner } = await createRunnerVitals(config)('leader', true);
+  assert.deepEqual([hook_runner?.skipped_vetoes, hook_runner?.skipped_hooks?.slice(0, 2)], [vetoes, vetoes]);
+});

@@ -6,6 +6,7 @@ type Measured = {
   used?: number;
   endsAtMs?: number;
   problem?: { urgency: string } | undefined;
+  wasProblem?: boolean;
 };
 
 /** @returns a function that replaces the health metrics with the latest findings */
@@ -31,8 +32,8 @@ export function createHealthTelemetry(metrics: Metrics): (findings: readonly Mea
     examinations.inc();
     for (const gauge of [problems, fills, ends]) gauge.reset();
     // API tokens get no expiry series here: there are too many, and `api_token_expiry_seconds` covers them.
-    for (const { check, about, used, endsAtMs, problem } of findings) {
-      if (problem !== undefined) problems.set({ check, about }, problem.urgency === 'now' ? 2 : 1);
+    for (const { check, about, used, endsAtMs, problem, wasProblem } of findings) {
+      if (problem || wasProblem) problems.set({ check, about }, problem?.urgency === 'now' ? 2 : 1);
       if (used !== undefined) fills.set({ check, about }, used);
       if (endsAtMs !== undefined && check !== 'token') ends.set({ check, about }, endsAtMs / 1000);
     }

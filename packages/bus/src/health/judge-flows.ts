@@ -1,5 +1,6 @@
 import {
   AUDIT_STREAM,
+  demote,
   type Finding,
   FLOWS,
   type FlowDefinition,
@@ -70,8 +71,10 @@ function judgeWaiting(about: string, group: readonly SeenFlow[]): Finding[] {
   const minutes = Math.floor(Math.max(...waiting.map(({ waiting_ms = 0 }) => waiting_ms)) / 60_000);
   const age = minutes < 120 ? quantity(minutes, 'minute') : quantity(Math.floor(minutes / 60), 'hour');
   const findings = report('waiting', about, waiting, ` have waited for ${age}`, lastErrorOf(waiting));
-  // A reader's backlog has its own alert.
   const [first] = waiting;
+  // A slow hook may still succeed. It becomes a problem once it is killed, or its reader falls behind.
+  if (first?.name === 'hook') return findings.map(demote);
+  // A reader's backlog has its own alert.
   return findings.map((one) =>
     first?.name === 'reader' ? { ...one, check: 'reader', about: first.about } : one,
   );

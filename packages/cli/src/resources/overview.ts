@@ -108,7 +108,7 @@ export const OVERVIEW = [
         session.out.note(`${options.forget} is no longer expected`);
       }
       const report = await api.call('GET /health', {});
-      await show(session, report, healthFields);
+      await show(session, report, () => healthFields(report, !session.out.isTerminal));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
     },
@@ -154,15 +154,9 @@ export const OVERVIEW = [
   }),
 ];
 
-function healthFields({
-  problems,
-  services,
-  processes = [],
-  members = [],
-  minions,
-  readers,
-  ends,
-}: Answer<'GET /health'>): Field[] {
+/** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
+function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] {
+  const { problems, services, processes = [], members = [], minions, readers, ends } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
     ['problems', String(problems.length)],
@@ -181,6 +175,10 @@ function healthFields({
         ];
       },
     ),
+    ...services
+      // The summary of a service with one process is already that process's row.
+      .filter((one) => isPiped && services.some((other) => other !== one && other.name === one.name))
+      .map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
     ...(minions ? [['minions', countsText(minions)] satisfies Field] : []),
     ...Array.from(
       hosts,
@@ -197,7 +195,7 @@ function healthFields({
       },
     ),
     ...readers
-      .filter(({ waiting }) => Number(waiting) > 0)
+      .filter(({ waiting }) => isPiped || Number(waiting) > 0)
       .map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
     // The list starts with the earliest expiry.
     ...Array.from(
@@ -207,6 +205,7 @@ function healthFields({
         `${later.length + 1}, and the first expires ${first?.at} (${kind} ${first?.name})`,
       ],
     ),
+    ...(isPiped ? ends : []).map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),
   ];
 }
 

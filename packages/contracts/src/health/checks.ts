@@ -203,7 +203,7 @@ export const HEALTH_CHECKS = {
     kind: 'stream',
     needs: ['vitals', 'exchange'],
     limits: { ageMs: 300_000 },
-    when: "a queue's oldest item has waited more than {ageMs}. Changes may wait an hour for a generation, and events may wait three days in a subscriber's inbox. A hook may run for one minute past its warning timeout",
+    when: "a queue's oldest item has waited more than {ageMs}. Changes may wait an hour for a generation, and events may wait three days in a subscriber's inbox. A hook that runs for a minute past its warning timeout raises the alert too, but is listed under `warnings`",
     alert: 'QueueIsStuck',
     summary: 'Items have waited too long: @.',
   },
@@ -266,7 +266,7 @@ export const HEALTH_CHECKS = {
   skipped_hook: {
     kind: 'hook',
     needs: ['vitals'],
-    when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled",
+    when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
     alert: 'HookIsSkipped',
     summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
   },
@@ -280,7 +280,7 @@ export const HEALTH_CHECKS = {
   generation: {
     kind: 'generation',
     needs: ['hook-runner'],
-    when: 'the last generation failed, unless `rejected` already names its minions',
+    when: 'the last generation failed. If `rejected` already names its minions, only the metric and the alert report it',
     alert: 'GenerationFails',
     summary: 'A generation failed.',
     rule: {

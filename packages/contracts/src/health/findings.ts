@@ -11,9 +11,13 @@ export type Finding = {
   /** The expiration time, in epoch milliseconds. */
   endsAtMs?: number;
   problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
+  /** Something worth knowing while all work succeeds. It stays out of `problems`, which scripts expect to be empty. */
+  warning?: string;
+  /** The warning was released as a problem, so alerts still read its series of `health_problem`. */
+  wasProblem?: boolean;
   /** The evidence that is missing because of this problem. */
   lacks?: readonly Evidence[];
-  /** A check that says the same in more detail. The finding is left out while that check reports a problem. */
+  /** A check that says the same in more detail. While that check reports a problem, only the metrics show this one. */
   repeats?: HealthCheckName;
 };
 
@@ -36,6 +40,11 @@ export function unanswering(
 export function unknownState(about: string, detail: string, lacks: readonly Evidence[] = []): Finding {
   const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
   return { check: 'unknown', about, problem, lacks };
+}
+
+/** Turns a released problem into a warning. */
+export function demote({ problem, ...finding }: Finding): Finding {
+  return problem ? { ...finding, warning: describeProblem(problem), wasProblem: true } : finding;
 }
 
 /** Adds a finding for each piece of missing evidence that no problem accounts for yet. */

@@ -62,6 +62,7 @@ export const zVitals = z.object({
    * Sent only by hook-runner, since 0.4.0. Earlier versions respond only while they are the leader. `can_lead` is false
    * for a standby that could not take over now. `hooks_digest` covers the names and contents of the enabled hooks.
    * `skipped_hooks`, since 0.5.0, names as `EVENT/NAME` the files that look like hooks but cannot be executed.
+   * `skipped_vetoes`, which 0.5.0 doesn't send, repeats those whose event can veto.
    */
   hook_runner: z
     .object({
@@ -69,6 +70,7 @@ export const zVitals = z.object({
       can_lead: z.boolean(),
       hooks_digest: z.string(),
       skipped_hooks: z.array(z.string()).optional(),
+      skipped_vetoes: z.array(z.string()).optional(),
     })
     .optional(),
   /** Sent by pillar-api and crypto-kms, since 0.4.0: each sign-in issuer, and why the process cannot use it. */

@@ -149,10 +149,10 @@ export function createExaminer(parts: Parts): Examine {
     // This process answers too, so no vitals at all means that NATS did not pass the request on.
     if (!survey?.vitals.length) missing.push('vitals');
     if (!runs('hook-runner')) missing.push('hook-runner');
-    const all = withUnknowns(withoutRepeats(findings), missing);
+    const all = withUnknowns(findings, missing);
     parts.events.examined(all);
     const hasExchange = config.exchangeUrl !== undefined;
-    return { findings: all, minions, survey, estate, optional, rotations: tls?.items, hasExchange };
+    return { findings: withoutRepeats(all), minions, survey, estate, optional, rotations: tls?.items, hasExchange };
   };
 }
 

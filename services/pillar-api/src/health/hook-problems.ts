@@ -2,6 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   clipText,
+  demote,
   type Finding,
   HEALTH_CHECKS,
   type HookFolder,
@@ -47,16 +48,21 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   return [...problems, last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
 
-/** Reports hooks that never fail because they never run, which also means that they veto nothing. */
+/** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
 export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): Finding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
-    (hook_runner?.skipped_hooks ?? []).map((hook) => ({ hook, host })),
+    (hook_runner?.skipped_hooks ?? []).map((hook) => ({
+      hook,
+      host,
+      mayVeto: hook_runner?.skipped_vetoes?.includes(hook) ?? true,
+    })),
   );
   return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, seen]) => {
     const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
-    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file.`;
-    return { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
+    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
+    const found: Finding = { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
+    return seen.some(({ mayVeto }) => mayVeto) ? found : demote(found);
   });
 }
 

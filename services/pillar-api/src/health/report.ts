@@ -19,9 +19,11 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
     const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
     return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
   });
+  const warnings = visible.flatMap(({ warning }) => warning ?? []);
   return {
     at: viewTime(Date.now()),
     problems: listProblems(visible),
+    ...(warnings.length > 0 && { warnings }),
     ...(minions && { minions }),
     parts: describeParts(examination),
     ...(rotations && { rotations }),

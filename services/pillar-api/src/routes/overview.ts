@@ -50,7 +50,8 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
       const report = reportHealth(await examine(call), principal);
       // Without `minions`, the store is not answering.
       const mayWarn = report.minions !== undefined && principal.access.whole.has('estate:read');
-      return { body: { ...report, ...(mayWarn && (await warnOfUnplaced())) } };
+      const warnings = [...((mayWarn && (await warnOfUnplaced()).warnings) || []), ...(report.warnings ?? [])];
+      return { body: { ...report, ...(warnings.length > 0 && { warnings }) } };
     }),
     implement('DELETE /health/services/:name', async ({ params, call }) => {
       await forgetService(estate.store, params.name, (await examine(call)).survey?.services);

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hooksGenerations, startCall, type Vitals } from '@colonnade/contracts';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { createMetrics } from '@colonnade/service-kit';
+import { tempDir } from '../../../../test/support/temp.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import { createHealthTelemetry } from '../health-telemetry.ts';
+import { createExaminer } from './examine.ts';
+import { reportHealth } from './report.ts';
+
+type Given = { vitals?: Partial<Vitals>[]; survey?: object; bus?: object; store?: object; parts?: object };
+
+/** Examines an empty store, and a bus on which only hook-runner answers. */
+async function examine(given: Given) {
+  await using dir = await tempDir('examine');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const metrics = createMetrics('pillar-api');
+  const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
+  const survey = {
+    services: [{ name: 'hook-runner' }],
+    vitals: (given.vitals ?? [{}]).map((one) => ({ service: 'hook-runner', host: 'a', ...nothing, ...one })),
+    streams: [],
+    consumers: [],
+    notes: { certificates: [], placement: [], minimums: {} },
+    ...given.survey,
+  };
+  const examination = await createExaminer({
+    store: { ...store, ...given.store },
+    bus: { survey: async () => survey, request: async () => ({ events: [], generations: [] }), ...given.bus },
+    config: { outboxMaxAgeMs: 1000, masterSilenceS: 0 },
+    events: { examined: createHealthTelemetry(metrics), jobFailed() {} },
+    evidence: { gap() {} },
+    generator: { lastPass() {} },
+    findEmergencies: async () => [],
+    findStuckProtections: async () => [],
+    ...given.parts,
+  } as unknown as Parameters<typeof createExaminer>[0])(startCall(60_000));
+  const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
+  const titlesOf = (name: string) => report.problems.filter(({ check }) => check === name).map((one) => one.title);
+  return { ...report, titlesOf, metrics: await metrics.render() };
+}
+
+test('a rejected minion is listed once, but has the series of both checks', async () => {
+  const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
+  const { titlesOf, metrics } = await examine({
+    bus: { request: async (asked: unknown) => (asked === hooksGenerations ? { generations } : { events: [] }) },
+    store: {
+      getMinion: async () => ({}),
+      findMinionStates: async (_: string, filter: object) => ('isRejected' in filter ? [{ id: 'web' }] : []),
+    },
+  });
+  assert.deepEqual([titlesOf('rejected').length, titlesOf('generation')], [1, []]);
+  assert.match(metrics, /^colonnade_health_problem\{check="generation",about="last".* 2$/mu);
+  assert.match(metrics, /^colonnade_health_problem\{check="rejected"/mu);
+});
+
+test('a slow hook, and a skipped one that cannot veto, are warnings that keep their series', async () => {
+  const skipped_vetoes = ['node-pre-deletion/10-guard'];
+  const skipped_hooks = [...skipped_vetoes, 'pillar-changed/common.sh'];
+  const { titlesOf, warnings, metrics } = await examine({
+    vitals: [
+      {
+        hook_runner: { role: 'leader', can_lead: true, hooks_digest: '', skipped_hooks, skipped_vetoes },
+        flows: [{ name: 'hook', about: 'pillar-changed/10-slow', waiting_ms: 70_000 }],
+      },
+    ],
+  });
+  assert.deepEqual(titlesOf('skipped_hook'), ['The hook node-pre-deletion/10-guard is skipped']);
+  assert.deepEqual(titlesOf('waiting'), []);
+  assert.match(String(warnings), /^The hook pillar-changed\/common\.sh is skipped.*10-slow have waited/u);
+  assert.match(metrics, /^colonnade_health_problem\{check="skipped_hook",about="pillar-changed.* 1$/mu);
+  assert.match(metrics, /^colonnade_health_problem\{check="waiting".* 1$/mu);
+});
