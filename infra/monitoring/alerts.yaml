@@ -158,6 +158,14 @@ groups:
           summary: "An audit record became a dead letter."
           check: dropping
           runbook: docs/security/audit.md#dead-letters
+      - alert: HealthWarns
+        expr: max by (check, about) (colonnade_health_warning)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The health check {{ $labels.check }} has a warning about {{ $labels.about }}."
+          check: none
+          runbook: docs/reference/health.md
   # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.
   - name: colonnade-health
     rules:

@@ -1,4 +1,5 @@
-import { EVIDENCE, HEALTH_CHECKS, type HealthCheck, quantity } from '../../packages/contracts/src/index.ts';
+import { EVIDENCE, quantity } from '../../packages/contracts/src/index.ts';
+import { CHECKS, RULES } from '../../services/pillar-api/src/health/list.ts';
 import { code, page, table } from './markdown.ts';
 
 const SPANS = [
@@ -9,16 +10,19 @@ const SPANS = [
 ] as const;
 
 export function healthPage(): string {
-  const rows = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, { alert, when, needs, limits }]) => [
+  const rows = Object.entries(RULES).map(([name, { alert, when, needs, limits }]) => [
     code(name),
     code(alert),
     when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
     needs.map((one) => EVIDENCE[one]).join(', '),
   ]);
+  const warnings = CHECKS.flatMap(({ name, warnsWhen }) => (warnsWhen ? [[code(name), warnsWhen]] : []));
   return page(
     'Health checks',
     '[`colonnade health`](../operate/monitoring.md) runs these checks, and each one has an alert. If a check cannot get the evidence that it needs, a problem says so and lists the check as `unknown`.',
     table(['check', 'alert', 'reports a problem when', 'needs'], rows),
+    'These checks add to `warnings` instead, and share the alert `HealthWarns`.',
+    table(['check', 'warns when'], warnings),
   );
 }
 

@@ -1,22 +1,15 @@
+import type { Finding } from '@colonnade/contracts';
 import type { Metrics } from '@colonnade/service-kit';
 
-type Measured = {
-  check: string;
-  about: string;
-  used?: number;
-  endsAtMs?: number;
-  problem?: { urgency: string } | undefined;
-  wasProblem?: boolean;
-};
-
 /** @returns a function that replaces the health metrics with the latest findings */
-export function createHealthTelemetry(metrics: Metrics): (findings: readonly Measured[]) => void {
+export function createHealthTelemetry(metrics: Metrics): (findings: readonly Finding<string>[]) => void {
   const labels = ['check', 'about'] as const;
   const problems = metrics.gauge(
     'health_problem',
     'A problem that `colonnade health` shows: 1 if something will stop working, 2 if it already has',
     labels,
   );
+  const warnings = metrics.gauge('health_warning', 'A warning that `colonnade health` shows', labels);
   const fills = metrics.gauge(
     'health_used_ratio',
     'Fraction of a stream, inbox or disk that is in use',
@@ -30,10 +23,11 @@ export function createHealthTelemetry(metrics: Metrics): (findings: readonly Mea
   const examinations = metrics.counter('health_examinations_total', 'Health examinations that finished', []);
   return (findings) => {
     examinations.inc();
-    for (const gauge of [problems, fills, ends]) gauge.reset();
+    for (const gauge of [problems, warnings, fills, ends]) gauge.reset();
     // API tokens get no expiry series here: there are too many, and `api_token_expiry_seconds` covers them.
-    for (const { check, about, used, endsAtMs, problem, wasProblem } of findings) {
+    for (const { check, about, used, endsAtMs, problem, warning, wasProblem } of findings) {
       if (problem || wasProblem) problems.set({ check, about }, problem?.urgency === 'now' ? 2 : 1);
+      else if (warning) warnings.set({ check, about }, 1);
       if (used !== undefined) fills.set({ check, about }, used);
       if (endsAtMs !== undefined && check !== 'token') ends.set({ check, about }, endsAtMs / 1000);
     }

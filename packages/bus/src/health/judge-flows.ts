@@ -7,10 +7,12 @@ import {
   type FlowRule,
   type FlowState,
   HEALTH_CHECKS,
+  type PartName,
   quantity,
   type Vitals,
 } from '@colonnade/contracts';
 import type { ConsumerLag, StreamFill } from '../inspect.ts';
+import { blameReader } from './judge-streams.ts';
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
 type SeenFlow = FlowState & { service?: string; host?: string };
@@ -111,7 +113,14 @@ function report(
     title: named(what) + outcome,
     detail: [why, where, named(advice), remedy].filter(Boolean).join(' '),
   } as const;
-  return [{ check: rule, about, problem }];
+  return [{ check: rule, part: blame(first), about, problem }];
+}
+
+function blame({ name, about, service }: SeenFlow): PartName | undefined {
+  if (name === 'reader') return blameReader(about);
+  if (name === 'audit_backend') return blameReader(`${AUDIT_STREAM}/${about}`);
+  const { part, what } = definitionOf(name);
+  return part ?? (what.includes('@') ? undefined : (service as PartName));
 }
 
 function lastErrorOf(seen: readonly SeenFlow[]): string {

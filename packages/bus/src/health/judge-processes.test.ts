@@ -4,7 +4,7 @@ import { type Finding, listProblems, unanswering, type Vitals, withUnknowns } fr
 import { judgeMembers, listMembers } from './judge-members.ts';
 import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
 
-const told = (findings: readonly Finding[]) =>
+const told = (findings: readonly Finding<string>[]) =>
   listProblems(findings).map((one) => `${one.urgency}: ${one.title}`);
 const processes = (service: string, pinged: number, reported: number) => ({
   services: Array.from({ length: pinged }, () => ({ name: service })),

@@ -2,36 +2,17 @@ import {
   type Finding,
   HEALTH_CHECKS,
   OPTIONAL_SERVICES,
+  type PartName,
   quantity,
   SERVICES,
   unknownState,
   type Vitals,
 } from '@colonnade/contracts';
-import type { Survey } from '../inspect.ts';
-import { judgeMembers } from './judge-members.ts';
-import { judgeServices } from './judge-services.ts';
 
 type Processes = { services: readonly { name: string }[]; vitals: readonly Vitals[] };
 
 /** The readiness checks whose failures another health check reports, with better advice. */
 const REPORTED_ELSEWHERE = new Set(['bridge', 'salt-box', 'outbox', 'exchange']);
-
-/**
- * Checks that everything that should be running is, and that it is fit to work.
- * @param optional the optional services that are expected too
- */
-export function judgeProcesses(survey: Survey, optional: readonly string[]): Finding[] {
-  const { services, vitals, notes, vitalsWindowMs } = survey;
-  const pinged = services.map(({ name }) => name);
-  return [
-    ...judgeServices(findSilent(survey, optional), vitals, notes.placement, pinged),
-    ...judgeMinimums(survey, notes.minimums),
-    ...judgeUnreported(survey),
-    ...judgeReadiness(vitals),
-    ...judgeClocks(vitals, vitalsWindowMs),
-    ...judgeMembers(vitals),
-  ];
-}
 
 /** Lists the expected services that have no responding process. */
 export function findSilent({ services }: Processes, optional: readonly string[]): string[] {
@@ -55,7 +36,8 @@ export function judgeMinimums(processes: Processes, minimums: Readonly<Record<st
     if (pinged === 0 || running >= minimum) return [];
     const title = `${service} has ${running} of its ${minimum} processes`;
     const detail = `Run "kubectl describe pods -l app.kubernetes.io/name=${service}" to see why. To run fewer, lower "instances" in colonnade.yaml.`;
-    return [{ check: 'instances', about: service, problem: { urgency: 'soon', title, detail } }];
+    const part = service as PartName;
+    return [{ check: 'instances', part, about: service, problem: { urgency: 'soon', title, detail } }];
   });
 }
 
@@ -86,7 +68,7 @@ export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' 
       title: `${service} on ${hosts} is running but not ready`,
       detail: `Check its log. Cause: ${[...causes].join('; ')}`,
     } as const;
-    return [{ check: 'ready', about: service, problem }];
+    return [{ check: 'ready', part: service as PartName, about: service, problem }];
   });
 }
 

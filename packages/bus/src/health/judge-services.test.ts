@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeServices } from './judge-services.ts';
+import { judgeLeaders, judgeServices } from './judge-services.ts';
 
 const on = (host: string, ...services: string[]) => services.map((service) => ({ service, host }));
 const A = on('a', 'audit-sink', 'pillar-api', 'hook-runner');
@@ -13,7 +13,7 @@ function judge(
   silent: string[] = [],
   pinged: string[] = [],
 ): string {
-  return judgeServices(silent, running, PLACEMENT, pinged)
+  return [...judgeServices(silent, running, PLACEMENT, pinged), ...judgeLeaders(running)]
     .map(({ problem }) => `${problem?.urgency}: ${problem?.title}. ${problem?.detail}`)
     .join('\n');
 }

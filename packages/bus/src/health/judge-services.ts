@@ -1,4 +1,11 @@
-import { type Evidence, type Finding, plural, unanswering, type Vitals } from '@colonnade/contracts';
+import {
+  type Evidence,
+  type Finding,
+  type PartName,
+  plural,
+  unanswering,
+  type Vitals,
+} from '@colonnade/contracts';
 import type { Placement } from '../deploy-notes.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
@@ -41,9 +48,14 @@ export function judgeServices(
       const start = service === 'crypto-kms' ? START_KMS : START;
       const detail = [STOPS[service], (service === 'hook-runner' && describeStandbys(running)) || start];
       const lacks: Evidence[] = service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
-      return unanswering(service, `${service} does not answer`, detail.filter(Boolean).join(' '), lacks);
+      const found = unanswering(
+        service,
+        `${service} does not answer`,
+        detail.filter(Boolean).join(' '),
+        lacks,
+      );
+      return { ...found, part: service as PartName };
     }),
-    ...judgeLeaders(running),
   ];
 }
 
@@ -128,7 +140,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
  * Reports more than one leading hook-runner. An older one counts as a leader, because it reports no role and answers
  * only while it leads.
  */
-function judgeLeaders(running: readonly Process[]): Finding[] {
+export function judgeLeaders(running: readonly Process[]): Finding[] {
   const leaders = running.filter(
     (one) => one.service === 'hook-runner' && one.hook_runner?.role !== 'standby',
   );

@@ -10,6 +10,7 @@ import {
   KMS_STATE_STREAM,
   KMS_USED_STREAM,
   LIMITS,
+  type PartName,
   POSSIBLE_CONSUMERS,
   quantity,
   RESTART_NATS,
@@ -56,26 +57,22 @@ export type Unhandled = { reader: string; bytes: number };
 type Fill = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
 
 /** Checks the usage of every stream that rejects messages when full. */
-export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Finding[] {
+export function judgeFill(streams: readonly Fill[], unhandled: Unhandled | undefined): Finding[] {
   return streams.flatMap((stream): Finding[] => {
     const { name, bytes, maxBytes } = stream;
     const advice = WHEN_FULL[name];
     if (advice === undefined || maxBytes <= 0) return [];
     const isAudit = name === AUDIT_STREAM;
     const isOfServices = name === SERVICE_EVENTS_STREAM;
-    const used = (isOfServices ? unhandled.bytes : bytes) / maxBytes;
-    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events waiting for ${unhandled.reader}` : ''}`;
+    const usedBytes = isOfServices ? unhandled?.bytes : bytes;
+    if (usedBytes === undefined) return [];
+    const used = usedBytes / maxBytes;
+    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events waiting for ${unhandled?.reader}` : ''}`;
     const isFull = isOfServices ? used + LIMITS.serviceEventBytes / maxBytes >= SHARE_OF_ONE : used >= FULL;
     const detail = isAudit && !isFull ? `${describeTimeLeft(stream)}${advice}` : advice;
     const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
-    return [
-      {
-        check: 'stream',
-        about: name,
-        used,
-        problem: used >= (isAudit ? AUDIT_FILLING : FILLING) ? problem : undefined,
-      },
-    ];
+    const isFilling = used >= (isAudit ? AUDIT_FILLING : FILLING);
+    return [{ check: 'stream', about: name, used, problem: isFilling ? problem : undefined }];
   });
 }
 
@@ -169,8 +166,15 @@ export function judgeReaders(
     };
     if (log?.host !== undefined && lostHosts.includes(log.host))
       told.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
-    return [{ check: 'reader', about: nameOf(reader), problem: { urgency: 'soon', ...told } }];
+    const about = nameOf(reader);
+    return [{ check: 'reader', part: blameReader(about), about, problem: { urgency: 'soon', ...told } }];
   });
+}
+
+/** @param reader as `STREAM/NAME` */
+export function blameReader(reader: string): PartName {
+  if (!reader.startsWith(`${AUDIT_STREAM}/`)) return 'hook-runner';
+  return reader === `${AUDIT_STREAM}/webhook` ? 'audit-webhook' : 'audit-log';
 }
 
 const nameOf = ({ stream, name }: Pick<ConsumerLag, 'stream' | 'name'>) => `${stream}/${name}`;

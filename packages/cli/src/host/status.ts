@@ -1,13 +1,14 @@
 import { type ApiAnswer, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, Inspector, ServiceInstance, StreamFill } from '@colonnade/bus';
-import { dateBacklogs, judgeFlows } from '@colonnade/bus/judge-flows';
-import { judgeProcesses } from '@colonnade/bus/judge-processes';
-import { judgeCopies, judgeProvisioned, judgeStoring } from '@colonnade/bus/judge-streams';
+import { PROCESS_CHECKS, runChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
+import { dateBacklogs } from '@colonnade/bus/judge-flows';
+import { findSilent } from '@colonnade/bus/judge-processes';
 import {
   ColonnadeError,
   describeProblem,
   type Evidence,
   type HealthProblem,
+  type HealthReport,
   listProblems,
   OPTIONAL_SERVICES,
   RESTART_NATS,
@@ -84,18 +85,22 @@ export const status = defineCommand({
   },
 });
 
-/** Asks pillar-api for its problems. Without its report, this runs the checks that need only NATS. */
+/** Asks pillar-api for its problems, and prints its warnings. Without its report, this runs the checks that need only NATS. */
 export async function findProblems(
-  { env, chosen }: Session,
+  { env, chosen, out, json }: Session,
   inspector: Inspector,
   { needed, probe }: { needed: readonly string[]; probe: Promise<ServiceProbe> },
   timeoutMs: number,
 ): Promise<HealthProblem[]> {
+  const warn = (warnings: readonly string[] = []) => {
+    if (!json) for (const warning of warnings) out.note(`warning: ${warning}`);
+  };
   try {
     const { url, otherUrls = [], token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
     const { answer } = await askApi([url, ...otherUrls], '/health', token, timeoutMs);
-    const { problems } = (answer.value ?? {}) as { problems?: HealthProblem[] };
+    const { problems, warnings } = (answer.value ?? {}) as Partial<HealthReport>;
+    warn(warnings);
     if (Array.isArray(problems)) return problems;
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -112,15 +117,14 @@ export async function findProblems(
   if (survey instanceof ColonnadeError)
     return listProblems([unreported(survey.message, 'nats', 'vitals', 'streams')]);
   const { streams, consumers, vitals, storageFault } = survey;
-  return listProblems([
-    // The probe waits longer than the survey, so a slow service is not taken for a missing one.
-    ...judgeProcesses({ ...survey, services: (await probe).services }, needed),
-    ...(storageFault === undefined ? judgeProvisioned(streams, consumers) : []),
-    ...judgeStoring(streams, vitals),
-    ...judgeFlows(vitals, dateBacklogs(streams, consumers)),
-    ...judgeCopies('NATS server', streams),
-    storageFault === undefined ? unreported() : unreported(storageFault, 'streams'),
-  ]);
+  // The probe waits longer than the survey, so a slow service is not taken for a missing one.
+  const { services } = await probe;
+  const missing: Evidence[] = storageFault === undefined ? [] : ['streams'];
+  const [pinged, silent] = [services.map(({ name }) => name), findSilent({ services, vitals }, needed)];
+  const seen = { ...survey, services, missing, pinged, silent, backlogs: dateBacklogs(streams, consumers) };
+  const findings = await runChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], seen);
+  warn(findings.flatMap(({ warning }) => warning ?? []));
+  return listProblems([...findings, unreported(storageFault, ...missing)]);
 }
 
 const FAULT_OF_CHECK: Readonly<Record<string, string>> = {

@@ -1,9 +1,15 @@
 import type { HealthProblem } from '../http/overview.ts';
+import type { Permission } from '../http/roles.ts';
 import { EVIDENCE, type Evidence, HEALTH_CHECKS, type HealthCheck, type HealthCheckName } from './checks.ts';
+import type { PartName } from './parts.ts';
 
 /** The result of one check on one subject. Both the report and the metrics are built from findings. */
-export type Finding = {
-  check: HealthCheckName;
+export type Finding<Name = HealthCheckName> = {
+  check: Name;
+  /** The component that it concerns, if there is only one. */
+  part?: PartName | undefined;
+  /** Only callers with this permission see it. */
+  permission?: Permission;
   /** The subject's name, which becomes the `about` label in metrics. */
   about: string;
   /** The fraction of its space in use, from 0 to 1. */
@@ -39,7 +45,7 @@ export function unanswering(
  */
 export function unknownState(about: string, detail: string, lacks: readonly Evidence[] = []): Finding {
   const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
-  return { check: 'unknown', about, problem, lacks };
+  return { check: 'unknown', part: undefined, about, problem, lacks };
 }
 
 /** Turns a released problem into a warning. */
@@ -48,7 +54,7 @@ export function demote({ problem, ...finding }: Finding): Finding {
 }
 
 /** Adds a finding for each piece of missing evidence that no problem accounts for yet. */
-export function withUnknowns(findings: readonly Finding[], missing: readonly Evidence[]): Finding[] {
+export function withUnknowns(findings: Finding<string>[], missing: readonly Evidence[]): Finding<string>[] {
   const explained = new Set(findings.flatMap(({ problem, lacks = [] }) => (problem ? lacks : [])));
   const advice = 'If this continues for more than a few seconds, run "colonnade status".';
   const unexplained = missing.filter((one) => !explained.has(one));
@@ -56,13 +62,18 @@ export function withUnknowns(findings: readonly Finding[], missing: readonly Evi
 }
 
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
-export function listProblems(findings: readonly Finding[]): HealthProblem[] {
+export function listProblems(
+  findings: readonly Finding<string>[],
+  rules: Readonly<Record<string, HealthCheck>> = HEALTH_CHECKS,
+): HealthProblem[] {
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
-    const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
+    const unknown = Object.entries(rules)
       .filter(([, { needs }]) => needs.some((one) => lacks.includes(one)))
       .map(([name]) => name);
-    return [{ kind: HEALTH_CHECKS[check].kind, check, ...problem, ...(unknown.length > 0 && { unknown }) }];
+    return [
+      { kind: rules[check]?.kind ?? 'service', check, ...problem, ...(unknown.length > 0 && { unknown }) },
+    ];
   });
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }

@@ -1,10 +1,13 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import type { PartName } from './parts.ts';
 
 /** How `health` describes a flow. In `what` and `advice`, `@` stands for the flow's subject, such as a master. */
 export type FlowDefinition = {
   /** The subject of a sentence that continues with "keep failing". */
   what: string;
+  /** The component to blame. Without it, a flow that names no subject blames its service. */
+  part?: PartName;
   /** The things that can be dropped, in the singular. */
   item: string;
   advice: string;
@@ -27,6 +30,7 @@ export const REPLACE_MASTER_TOKEN =
 /** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
 export const FLOWS = {
   merges: {
+    part: 'pillar-merger',
     what: 'Merges for the master @',
     item: 'request',
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
@@ -47,6 +51,7 @@ export const FLOWS = {
   },
   http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
   store: {
+    part: 'store',
     what: 'Writes to the store',
     item: 'write',
     advice: 'Nothing can be changed until they work again.',
@@ -66,6 +71,7 @@ export const FLOWS = {
     advice: 'Fix the file before the service restarts, because it will not work with this one.',
   },
   hook: {
+    part: 'hook-runner',
     what: 'Events held up by the hook @',
     item: 'event',
     advice:
@@ -98,11 +104,13 @@ export const FLOWS = {
     urgent: ['failing', 'dropping'],
   },
   publish: {
+    part: 'exchange',
     what: 'Plain NATS publishes from @',
     item: 'event',
     advice: 'The service was not told. Have it publish through JetStream, which reports each refusal.',
   },
   inbox: {
+    part: 'exchange',
     what: 'Events for the subscriber @',
     item: 'event',
     advice: 'Run "colonnade subscription get @". If the subscriber is gone, delete its subscription.',
@@ -124,7 +132,12 @@ export const FLOWS = {
     advice:
       'Some minions may still have their old pillars. Check pillar-merger and Redis, then refresh them.',
   },
-  rotations: { what: 'Passes over the IngressTLS @', item: 'pass', advice: 'Run "colonnade tls status".' },
+  rotations: {
+    part: 'tls-rotator',
+    what: 'Passes over the IngressTLS @',
+    item: 'pass',
+    advice: 'Run "colonnade tls status".',
+  },
 } as const satisfies Record<string, FlowDefinition>;
 
 export type FlowName = keyof typeof FLOWS;

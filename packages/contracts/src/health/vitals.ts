@@ -100,26 +100,4 @@ export const zVitals = z.object({
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The vitals that each service supplies itself. The bus adds the rest. */
-export type OwnVitals = Partial<
-  Pick<
-    Vitals,
-    | 'disks'
-    | 'certificates'
-    | 'unreadable'
-    | 'unready'
-    | 'requests'
-    | 'webhook_records'
-    | 'members'
-    | 'expiry_stages'
-    | 'master_tokens'
-    | 'failed_events'
-    | 'hook_runner'
-    | 'issuers'
-    | 'root_key'
-    | 'bridge_keys'
-    | 'bridge_fault'
-    | 'redis_refusals'
-    | 'salt_box_fault'
-    | 'salt_box_subscribers'
-  >
->;
+export type OwnVitals = Partial<Omit<Vitals, 'service' | 'host' | 'clock_ms' | 'unanswered' | 'flows'>>;

@@ -14,6 +14,7 @@ import {
   type PillarRecord,
   splitMinionKey,
 } from '@colonnade/estate-store';
+import { shareRun } from '@colonnade/service-kit';
 import { type Both, both } from '../effects/compare.ts';
 import { describeBroken } from '../effects/describe.ts';
 import { findBroken } from '../effects/effects.ts';
@@ -43,7 +44,6 @@ const DETAIL_CHARS = 1500;
  */
 export function watchReferences(store: EstateStore, references: ReferenceCache): () => Promise<Finding[]> {
   let last: Known | undefined;
-  let running: Promise<Finding[]> | undefined;
   const examine = async (known: Known | undefined): Promise<Known> => {
     const { clock, changed } = await readChanges(store, known?.clock);
     const keys =
@@ -67,17 +67,11 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
     });
     return { clock, fleet, roots, broken, findings: judge(effects) };
   };
-  const look = async () => {
+  return shareRun(async () => {
     if (!(await hasOutlines(store))) return [];
     last = await examine(last);
     return last.findings;
-  };
-  return () => {
-    running ??= look().finally(() => {
-      running = undefined;
-    });
-    return running;
-  };
+  });
 }
 
 async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Known['roots']> {

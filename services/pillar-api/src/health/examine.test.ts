@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hooksGenerations, startCall, type Vitals } from '@colonnade/contracts';
+import { ColonnadeError, hooksGenerations, startCall, type Vitals } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -37,14 +37,17 @@ async function examine(given: Given) {
     ...given.parts,
   } as unknown as Parameters<typeof createExaminer>[0])(startCall(60_000));
   const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
-  const titlesOf = (name: string) => report.problems.filter(({ check }) => check === name).map((one) => one.title);
+  const titlesOf = (name: string) =>
+    report.problems.filter(({ check }) => check === name).map((one) => one.title);
   return { ...report, titlesOf, metrics: await metrics.render() };
 }
 
 test('a rejected minion is listed once, but has the series of both checks', async () => {
   const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
   const { titlesOf, metrics } = await examine({
-    bus: { request: async (asked: unknown) => (asked === hooksGenerations ? { generations } : { events: [] }) },
+    bus: {
+      request: async (asked: unknown) => (asked === hooksGenerations ? { generations } : { events: [] }),
+    },
     store: {
       getMinion: async () => ({}),
       findMinionStates: async (_: string, filter: object) => ('isRejected' in filter ? [{ id: 'web' }] : []),
@@ -71,4 +74,50 @@ test('a slow hook, and a skipped one that cannot veto, are warnings that keep th
   assert.match(String(warnings), /^The hook pillar-changed\/common\.sh is skipped.*10-slow have waited/u);
   assert.match(metrics, /^colonnade_health_problem\{check="skipped_hook",about="pillar-changed.* 1$/mu);
   assert.match(metrics, /^colonnade_health_problem\{check="waiting".* 1$/mu);
+});
+
+const fail = () => Promise.reject(new ColonnadeError('unavailable', 'no answer'));
+
+test('a failed read of a stream hides no other problem', async () => {
+  const ends = { firstSeq: 1, lastSeq: 9, firstAtMs: 0, lastAtMs: 0, seenAtMs: 3_600_000 };
+  const stream = { ...ends, messages: 9, bytes: 99, maxBytes: 100, behind: [] };
+  const reader = { name: 'hook-runner', pending: 4, unacknowledged: 0, readers: 1, handledSeq: 5 };
+  const { titlesOf, metrics, parts } = await examine({
+    vitals: [{ disks: [{ folder: '/state', free_bytes: 0, total_bytes: 100 }] }],
+    survey: {
+      streams: ['EVENTS', 'EVENTS_EXTERNAL'].map((name) => ({ name, ...stream })),
+      consumers: [{ stream: 'EVENTS_EXTERNAL', ...reader }],
+    },
+    bus: { readStream: fail },
+  });
+  assert.deepEqual(titlesOf('stream'), ['The stream EVENTS is 99 % full']);
+  assert.deepEqual([titlesOf('service').length, titlesOf('unknown').length], [4, 2]);
+  assert.deepEqual(parts?.find(({ name }) => name === 'hook-runner')?.problems, [
+    'The disk of hook-runner on a has 0 MiB free',
+    'Messages for EVENTS_EXTERNAL/hook-runner have waited for 60 minutes',
+  ]);
+  assert.match(metrics, /^colonnade_health_problem\{check="disk"/mu);
+});
+
+test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
+  const bug = () => Promise.reject(new TypeError('quotes a secret'));
+  const { titlesOf, problems, warnings, metrics } = await examine({
+    store: { listTokens: fail, listCollections: bug, readOutbox: async () => [{ timeMs: 0 }] },
+    parts: { findEmergencies: bug },
+  });
+  assert.equal(titlesOf('outbox').length, 1);
+  assert.match(String(titlesOf('unknown')), /^[^,]* for token,[^,]* for emergency$/u);
+  assert.match(String(warnings), /^The check "unplaced" failed/u);
+  assert.match(metrics, /^colonnade_health_warning\{check="unplaced"/mu);
+  assert.doesNotMatch(JSON.stringify([problems, warnings]), /secret/u);
+});
+
+test('an outage is one problem, however many checks it stops', async () => {
+  const store = { readOutbox: fail, listMasters: fail, listTokens: fail };
+  const { problems, parts = [] } = await examine({ bus: { survey: fail }, store });
+  assert.equal(problems.length, 2);
+  assert.deepEqual(
+    parts.flatMap(({ name, problems }) => problems.map((title) => `${name}: ${title}`)),
+    ['nats: NATS is unreachable', 'store: The store is unreachable'],
+  );
 });

@@ -19,15 +19,12 @@ import {
 import type { z } from 'zod';
 
 type Run = z.output<typeof zHookRunView>;
+type Hooks = Awaited<ReturnType<typeof readHooks>>;
 
 const DETAIL_CHARS = 400;
 
-/**
- * Reports hooks that failed in the past day and have not succeeded since, and the last generation if it left minions
- * out of date.
- * @throws ColonnadeError `unavailable`
- */
-export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<Finding[]> {
+/** @throws ColonnadeError `unavailable` */
+export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
   const { events } = await bus.request(hooksList, {}, call);
   // A hook that vetoes a deletion is doing its job.
   const used = events.filter(
@@ -36,16 +33,24 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const histories = await Promise.all(
     used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
   );
-  const problems = [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
-  if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
+  return { events, histories, last };
+}
+
+/** Reports hooks that failed in the past day and have not succeeded since. */
+export function judgeHooks({ events, histories }: Hooks): Finding[] {
+  return [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
+}
+
+export function judgeGeneration({ last }: Hooks): Finding[] {
+  if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return [];
   const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
   const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
   const said = [last.status === 'failed' && outcome, `Run "colonnade generation get ${last.id}" to see why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
-  return [...problems, last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
+  return [last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
@@ -61,7 +66,11 @@ export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
     const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
     const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
-    const found: Finding = { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
+    const found: Finding = {
+      check: 'skipped_hook',
+      about: hook,
+      problem: { urgency: 'soon', title, detail },
+    };
     return seen.some(({ mayVeto }) => mayVeto) ? found : demote(found);
   });
 }

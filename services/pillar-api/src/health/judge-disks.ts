@@ -1,4 +1,5 @@
-import { type Finding, HEALTH_CHECKS, unknownState, type Vitals } from '@colonnade/contracts';
+import { type Finding, HEALTH_CHECKS, type PartName, unknownState, type Vitals } from '@colonnade/contracts';
+import type { Seen } from './evidence.ts';
 
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;
@@ -7,18 +8,24 @@ type Space = { freeBytes: number; totalBytes: number };
 
 export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
   const all = vitals.flatMap(({ service, host, disks }) =>
-    disks.map((disk) => [`${service} on ${host}`, disk] as const),
+    disks.map(({ folder, free_bytes: freeBytes, total_bytes: totalBytes }) => ({
+      ...judgeDisk(`${service} on ${host}`, folder, { freeBytes, totalBytes }),
+      part: service as PartName,
+    })),
   );
-  return Array.from(new Map(all), ([about, { folder, free_bytes: freeBytes, total_bytes: totalBytes }]) =>
-    judgeDisk(about, folder, { freeBytes, totalBytes }),
-  );
+  return [...new Map(all.map((one) => [one.about, one])).values()];
+}
+
+export async function judgeStoreDisk({ store }: Seen): Promise<Finding[]> {
+  const disk = await store.readDisk?.();
+  return disk ? [judgeDisk('MongoDB', "the primary's dbPath", disk)] : [];
 }
 
 /**
  * Reports a disk only if it is both mostly full and low on free bytes. Either test alone would raise false alarms on
  * very large or very small disks.
  */
-export function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
+function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
   if (used < HEALTH_CHECKS.disk.limits.usedShare || freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes)
     return { check: 'disk', about, used };

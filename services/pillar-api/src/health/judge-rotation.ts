@@ -1,4 +1,5 @@
-import { type Finding, HEALTH_CHECKS, type TlsReport, type Vitals } from '@colonnade/contracts';
+import { type Finding, HEALTH_CHECKS, type TlsReport, unknownState, type Vitals } from '@colonnade/contracts';
+import type { Seen } from './evidence.ts';
 import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
@@ -12,6 +13,15 @@ const WARNINGS = new Set([
 ]);
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
+
+export function judgeRotations({ tls, vitals }: Seen): Finding[] {
+  const { items = [], leader } = tls ?? {};
+  const findings = [...items.flatMap((one) => judgeSourceEnd(one, vitals)), ...items.map(judgeRotation)];
+  if (leader !== null) return findings;
+  const detail =
+    'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
+  return [...findings, unknownState('the current state of the rotations', detail, ['tls-rotator'])];
+}
 
 /** Reports a `Degraded` or unfinished IngressTLS. The condition's message names the command to run. */
 export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): Finding {

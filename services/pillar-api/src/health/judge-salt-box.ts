@@ -1,4 +1,4 @@
-import { type Finding, unanswering, type Vitals } from '@colonnade/contracts';
+import { type Finding, quantity, unanswering, type Vitals } from '@colonnade/contracts';
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
 export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {
@@ -8,4 +8,20 @@ export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fa
   const title = `pillar-merger on ${hosts} cannot answer Salt.Box's masters`;
   const advice = "Check Salt.Box's Redis, and the SALT_BOX_REDIS settings of pillar-merger.";
   return [unanswering("Salt.Box's Redis", title, `${advice} ${failing[0].salt_box_fault}`)];
+}
+
+/** Reports subscribers of Salt.Box's channel that aren't mergers, because a master accepts whichever reply comes first. */
+export function judgeSaltBoxListeners(
+  vitals: readonly Pick<Vitals, 'salt_box_fault' | 'salt_box_subscribers'>[],
+): Finding[] {
+  const counts = vitals.flatMap((one) => one.salt_box_subscribers ?? []);
+  if (counts.length === 0) return [];
+  // A merger with a fault may still be subscribed.
+  const mergers = counts.length + vitals.filter((one) => one.salt_box_fault !== undefined).length;
+  // Each merger counts at a different moment, so the lowest count is the least likely to include one that just stopped.
+  const subscribers = Math.min(...counts);
+  if (subscribers <= mergers) return [];
+  const title = 'Salt.Box may still be answering pillar requests';
+  const detail = `Its channel has ${subscribers} subscribers but only ${quantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting, hung or older than 0.4.0 also counts as an extra subscriber.`;
+  return [{ check: 'salt_box', about: "Salt.Box's channel", problem: { urgency: 'now', title, detail } }];
 }

@@ -1,21 +1,18 @@
 import { type Finding, HEALTH_CHECKS, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
-import type { ReportRow } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
+import type { Seen } from './evidence.ts';
 
 const { pastMs, servedMs } = HEALTH_CHECKS.locked_out.limits;
 const { skewMs } = HEALTH_CHECKS.clock.limits;
 
 /**
  * Finds the masters that Redis has refused since their last pillar. A master that is being served is never reported,
- * because the refusal could be anyone's attempt to use its name.
- * @param reports the report of each master. One that has none is too new to be judged
+ * because the refusal could be anyone's attempt to use its name. One without a report is too new to be judged.
  */
-export function judgeLockedOut(
-  masters: readonly string[],
-  reports: readonly (ReportRow | undefined)[],
-  refusals: readonly RedisRefusal[],
-  nowMs: number,
-): Finding[] {
+export function judgeLockedOut({ fleet, vitals }: Seen): Finding[] {
+  if (!fleet?.isHeard) return [];
+  const { masters, reports, nowMs } = fleet;
+  const refusals = vitals.flatMap((one) => one.redis_refusals ?? []);
   const newest = new Map(refusals.toSorted((a, b) => a.at_ms - b.at_ms).map((one) => [one.master, one]));
   return masters.flatMap((master, index) => {
     const refusal = newest.get(master);

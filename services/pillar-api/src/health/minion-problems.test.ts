@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
+import { runChecks } from '@colonnade/bus/health-checks';
 import type { MinionFault, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions } from '../minions/states/record.ts';
-import { examineMinions } from './minion-problems.ts';
+import type { Seen } from './evidence.ts';
+import { CHECKS } from './list.ts';
+import { readFleet } from './minion-problems.ts';
 import { judgeOlderMerges } from './older-merges.ts';
 
 const HOUR_MS = 3_600_000;
+const OF_FLEET = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];
 const IDS = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
 
 /** The master `east` has minions, and `empty` has none. */
@@ -39,12 +43,11 @@ async function start() {
     refusals = [] as RedisRefusal[],
   } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
-    const { findings, counts } = await examineMinions(
-      store,
-      { gap, refusals },
-      silenceHours * HOUR_MS,
-      nowMs,
-    );
+    const fleet = await readFleet(store, gap, nowMs);
+    const config = { masterSilenceS: silenceHours * 3600 };
+    const seen = { store, fleet, config, vitals: [{ redis_refusals: refusals }] } as unknown as Seen;
+    const checks = CHECKS.filter(({ name }) => OF_FLEET.includes(name));
+    const [findings, { counts }] = [await runChecks(checks, seen), fleet];
     return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
   };
   return { path, store, fail, examine, [Symbol.asyncDispose]: () => owned.disposeAsync() };

@@ -2,24 +2,20 @@ import {
   clipText,
   type Finding,
   HEALTH_CHECKS,
-  type HealthReport,
   MINION_FAULTS,
   type MinionFault,
   type MinionStateName,
   plural,
   quantity,
   REPLACE_MASTER_TOKEN,
-  type RedisRefusal,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions, readClock } from '../minions/states/record.ts';
 import { shownState } from '../minions/states/view.ts';
-import { judgeLockedOut } from './locked-out-masters.ts';
-import { judgeSilentMasters } from './silent-masters.ts';
 
-export type MinionCounts = NonNullable<HealthReport['minions']>;
+type Fleet = Awaited<ReturnType<typeof readFleet>>;
 
 /** How many minions are affected, and the first few of them. */
 type Sample = { count: number; rows: readonly MinionStateRow[] };
@@ -31,37 +27,20 @@ const SAMPLE_ROWS = 20;
 const MINIONS_NAMED = 5;
 const DETAIL_CHARS = 3000;
 
-/**
- * Counts the minions in each state, and reports those that failed or were rejected. It reads only indexes and a few rows.
- * @throws ColonnadeError `unavailable`
- */
-export async function examineMinions(
-  store: EstateStore,
-  { gap, refusals }: { gap: Gap | undefined; refusals: readonly RedisRefusal[] },
-  silenceMs: number,
-  nowMs = Date.now(),
-): Promise<{ findings: Finding[]; counts: MinionCounts; estate: { tick: number; masters: number } }> {
+/** Counts the minions in each state, from indexes alone. @throws ColonnadeError `unavailable` */
+export async function readFleet(store: EstateStore, gap: Gap | undefined, nowMs = Date.now()) {
   const { incarnation, tick } = await readClock(store);
   const sample = (filter: StateFilter) => readSample(store, incarnation, filter);
   const masters = (await store.listMasters()).map(({ id }) => id);
-  const [reports, states, rejected, ...failed] = await Promise.all([
+  const [reports, states] = await Promise.all([
     store.getMasterReports(incarnation, masters),
     countStates(store, incarnation, gap !== undefined),
-    sample({ isRejected: true }),
-    ...MINION_FAULTS.map(async (fault) =>
-      judgeFailed(fault, await sample({ fault, sinceMs: nowMs - FAILED_MS })),
-    ),
   ]);
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
   // A master only seems silent if its mergers can't report that they have answered it.
   const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
-  const silent = isHeard ? await judgeSilentMasters(store, masters, reports, silenceMs, nowMs) : [];
-  const lockedOut = isHeard ? judgeLockedOut(masters, reports, refusals, nowMs) : [];
-  return {
-    findings: [...judgeRejected(rejected), ...failed.flat(), ...judgeGap(gap), ...silent, ...lockedOut],
-    counts: { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) },
-    estate: { tick, masters: masters.length },
-  };
+  const counts = { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) };
+  return { nowMs, tick, masters, reports, counts, gap, isHeard, sample };
 }
 
 async function countStates(store: EstateStore, incarnation: string, hasGap: boolean) {
@@ -99,7 +78,8 @@ async function readSample(store: EstateStore, incarnation: string, filter: State
   };
 }
 
-function judgeRejected(sample: Sample): Finding[] {
+export async function judgeRejected(fleet: Fleet): Promise<Finding[]> {
+  const sample = await fleet.sample({ isRejected: true });
   const { count, rows } = sample;
   if (rows.length === 0) return [];
   const title = `${plural(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
@@ -134,6 +114,12 @@ const FAILURES = {
   },
 } as const satisfies Record<MinionFault, object>;
 
+export async function judgeFailedMinions({ sample, nowMs }: Fleet): Promise<Finding[]> {
+  const sinceMs = nowMs - FAILED_MS;
+  const found = MINION_FAULTS.map(async (fault) => judgeFailed(fault, await sample({ fault, sinceMs })));
+  return (await Promise.all(found)).flat();
+}
+
 function judgeFailed(fault: MinionFault, sample: Sample): Finding[] {
   if (sample.rows.length === 0) return [];
   const { finding, urgency, title, advice } = FAILURES[fault];
@@ -160,7 +146,7 @@ function describe({ rows, count }: Sample, causeOf: (row: MinionStateRow) => str
 }
 
 /** Other checks report a hook-runner that is down and a generation that failed. */
-function judgeGap(gap: Gap | undefined): Finding[] {
+export function judgeGap(gap: Gap | undefined): Finding[] {
   const detail = explainGap(gap);
   if (detail === undefined) return [];
   const problem = { urgency: 'soon', title: 'The states of minions are unknown', detail } as const;

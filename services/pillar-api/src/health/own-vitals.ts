@@ -4,17 +4,9 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { PillarApiConfig } from '../config.ts';
 
-type Settings = Pick<PillarApiConfig, 'store'> &
-  Partial<
-    Pick<
-      PillarApiConfig,
-      'storeCaFile' | 'storeCertificateKeyFile' | 'natsUrl' | 'natsCaFile' | 'exchangeUrl' | 'exchangeCaFile'
-    >
-  >;
-
 /** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
 export function createOwnVitals(
-  config: Settings,
+  config: PillarApiConfig,
   estate: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
 ): () => Promise<OwnVitals> {

@@ -3,19 +3,16 @@ import { test } from 'node:test';
 import { judgeFlows } from '@colonnade/bus/judge-flows';
 import { type FlowName, unanswering } from '@colonnade/contracts';
 import type { Examination } from './examine.ts';
-import { partOf } from './part-of.ts';
 import { describeParts } from './parts.ts';
 
 test('without NATS and the store, only the process that responds counts as working', () => {
   const parts = describeParts({
-    findings: [unanswering('NATS', 'No NATS', ''), unanswering('The store', 'No store', '')],
-    survey: undefined,
-    minions: undefined,
-    estate: undefined,
-    optional: undefined,
-    rotations: undefined,
-    hasExchange: true,
-  });
+    findings: [
+      { ...unanswering('NATS', 'No NATS', ''), part: 'nats' },
+      { ...unanswering('The store', 'No store', ''), part: 'store' },
+    ],
+    config: { exchangeUrl: 'nats://exchange' },
+  } as Examination);
   assert.deepEqual(
     parts.filter(({ state }) => state !== 'unknown'),
     [
@@ -29,7 +26,9 @@ test('without NATS and the store, only the process that responds counts as worki
 test('a failing flow is blamed on its subject if that is a part, and otherwise on its service', () => {
   const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
   const blame = (name: FlowName, about: string) =>
-    judgeFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(partOf);
+    judgeFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(
+      ({ part }) => part,
+    );
   assert.deepEqual(
     [
       ...blame('audit_backend', 'webhook'),
@@ -52,7 +51,7 @@ test('the audit webhook works only once it has accepted a record, which an older
       consumers: [{ stream: 'AUDIT', name: 'webhook', handledSeq: 9 }],
       vitals: [{ service: 'audit-sink', host: 'a', webhook_records }],
     };
-    const parts = describeParts({ findings: [], survey } as unknown as Examination);
+    const parts = describeParts({ findings: [], survey, config: {} } as unknown as Examination);
     const { state, note, count } = parts.find(({ name }) => name === 'audit-webhook') ?? assert.fail();
     return [state, note ?? count];
   };

@@ -1,9 +1,8 @@
 import { AUDIT_STREAM, type Finding, type Part, type PartName } from '@colonnade/contracts';
+import type { Survey } from './evidence.ts';
 import type { Examination } from './examine.ts';
-import { partOf } from './part-of.ts';
 
 type Evidence = Pick<Part, 'state' | 'note' | 'count'>;
-type Survey = NonNullable<Examination['survey']>;
 
 const unknown = (note: string): Evidence => ({ state: 'unknown', note });
 const NO_NATS = unknown('NATS is unreachable, so there is no report.');
@@ -13,7 +12,7 @@ const sum = (counts: readonly number[]) => counts.reduce((total, one) => total +
 
 /** Gives each part a state, from its problems and from the evidence that it works. */
 export function describeParts(seen: Examination): Part[] {
-  const { survey, estate } = seen;
+  const { survey, fleet } = seen;
   const redis = observeRedis(survey);
   const evidence: Record<PartName, Evidence> = {
     'pillar-api': survey ? observeService('pillar-api', seen) : { state: 'working' },
@@ -24,20 +23,17 @@ export function describeParts(seen: Examination): Part[] {
     'tls-rotator': observeService('tls-rotator', seen),
     nats: observeNats(survey),
     redis,
-    store: estate ? { state: 'working', count: estate.tick } : { state: 'down' },
+    store: fleet ? { state: 'working', count: fleet.tick } : { state: 'down' },
     exchange: observeExchange(seen),
     masters: observeMasters(seen, redis),
     'audit-log': observeBackend('file', survey),
     'audit-webhook': observeBackend('webhook', survey),
   };
-  const problems = Map.groupBy(
-    seen.findings.filter(({ problem }) => problem !== undefined),
-    partOf,
-  );
+  const problems = Map.groupBy(seen.findings, ({ part }) => part);
   return (Object.keys(evidence) as PartName[]).map((name) => judge(name, evidence[name], problems.get(name)));
 }
 
-function judge(name: PartName, evidence: Evidence, findings: readonly Finding[] = []): Part {
+function judge(name: PartName, evidence: Evidence, findings: readonly Finding<string>[] = []): Part {
   const problems = findings.flatMap(({ problem }) => problem ?? []);
   const part = { name, ...evidence, problems: problems.map(({ title }) => title) };
   if (evidence.state === 'down' || problems.length === 0) return part;
@@ -98,16 +94,16 @@ function observeRedis(survey: Survey | undefined): Evidence {
   return works ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
 }
 
-function observeExchange({ hasExchange, estate, findings }: Examination): Evidence {
-  if (!hasExchange) return { state: 'absent' };
+function observeExchange({ config, fleet, findings }: Examination): Evidence {
+  if (config.exchangeUrl === undefined) return { state: 'absent' };
   if (findings.some(({ lacks }) => lacks?.includes('exchange'))) return { state: 'down' };
-  return estate ? { state: 'working' } : NO_STORE;
+  return fleet ? { state: 'working' } : NO_STORE;
 }
 
-function observeMasters({ estate, minions }: Examination, redis: Evidence): Evidence {
-  if (estate === undefined) return NO_STORE;
-  if (estate.masters === 0) return { state: 'absent' };
-  if (!minions?.last_served_at) return unknown('No master has received a pillar yet.');
+function observeMasters({ fleet }: Examination, redis: Evidence): Evidence {
+  if (fleet === undefined) return NO_STORE;
+  if (fleet.masters.length === 0) return { state: 'absent' };
+  if (!fleet.counts.last_served_at) return unknown('No master has received a pillar yet.');
   return redis.state === 'working'
     ? { state: 'working' }
     : unknown('Their requests may not reach pillar-merger.');

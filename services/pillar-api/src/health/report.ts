@@ -1,32 +1,34 @@
 import { listMembers } from '@colonnade/bus/judge-members';
-import { HEALTH_CHECKS, type HealthReport, LIMITS, listProblems } from '@colonnade/contracts';
+import { type HealthReport, LIMITS, listProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
 import { listBridgeKeyUses } from './judge-bridge-keys.ts';
 import { listIssuerStates } from './judge-issuers.ts';
+import { RULES } from './list.ts';
 import { describeParts } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function reportHealth(examination: Examination, { access, tokenId }: Principal): HealthReport {
-  const { findings, survey, minions, rotations } = examination;
+  const { findings, survey, fleet, tls } = examination;
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
-    ({ check, about }) => check !== 'token' || about === tokenId || access.whole.has('token:read'),
+    ({ check, about, permission }) =>
+      !permission || access.whole.has(permission) || (check === 'token' && about === tokenId),
   );
   const ends = visible.flatMap(({ check, about: name, endsAtMs }) => {
-    const { kind } = HEALTH_CHECKS[check];
+    const kind = RULES[check]?.kind;
     const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
     return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
   return {
     at: viewTime(Date.now()),
-    problems: listProblems(visible),
+    problems: listProblems(visible, RULES),
     ...(warnings.length > 0 && { warnings }),
-    ...(minions && { minions }),
-    parts: describeParts(examination),
-    ...(rotations && { rotations }),
+    ...(fleet && { minions: fleet.counts }),
+    parts: describeParts({ ...examination, findings: visible }),
+    ...(tls && { rotations: tls.items }),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
       .map(({ service, host, hook_runner }) => ({

@@ -1,24 +1,18 @@
 import type { Finding } from '@colonnade/contracts';
-import type { EstateStore, ReportRow } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
+import type { Seen } from './evidence.ts';
 
 /**
- * Finds masters that have minions but have not received a pillar for `limitMs`. Salt skips a pillar module that it
+ * Finds masters that have minions but have not received a pillar for too long. Salt skips a pillar module that it
  * cannot find, so this silence is the only sign that minions are missing their pillars.
- * @param reports the report of each master. One that has none is too new to be silent
- * @throws ColonnadeError `unavailable`
  */
-export async function judgeSilentMasters(
-  store: Pick<EstateStore, 'hasMinion'>,
-  masters: readonly string[],
-  reports: readonly (ReportRow | undefined)[],
-  limitMs: number,
-  nowMs: number,
-): Promise<Finding[]> {
+export async function judgeSilentMasters({ store, fleet, config }: Seen): Promise<Finding[]> {
+  if (!fleet?.isHeard || config.masterSilenceS === 0) return [];
+  const { masters, reports, nowMs } = fleet;
   const findings: Finding[] = [];
   for (const [index, master] of masters.entries()) {
     const sinceMs = reports[index]?.servedAtMs ?? reports[index]?.seenAtMs ?? nowMs;
-    if (limitMs === 0 || nowMs - sinceMs < limitMs) continue;
+    if (nowMs - sinceMs < 1000 * config.masterSilenceS) continue;
     if (await store.hasMinion({ masters: [master], inEach: [] }))
       findings.push(describeSilence(master, sinceMs));
   }

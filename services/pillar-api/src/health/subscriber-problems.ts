@@ -16,8 +16,8 @@ import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
 import { readProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
+import type { Reached } from './backlogs.ts';
 import { judgeWebhook } from './judge-webhook.ts';
-import type { Reached } from './unhandled.ts';
 
 export type SubscriberParts = {
   store: EstateStore;

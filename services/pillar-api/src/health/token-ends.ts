@@ -1,7 +1,9 @@
-import { HEALTH_CHECKS } from '@colonnade/contracts';
+import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
 import type { Events } from '../telemetry.ts';
+import type { Seen } from './evidence.ts';
+import { judgeEnd } from './judge-ends.ts';
 
 type Store = Pick<EstateStore, 'listTokens'>;
 
@@ -10,7 +12,7 @@ type Store = Pick<EstateStore, 'listTokens'>;
  * they are left out.
  * @throws ColonnadeError `unavailable`
  */
-export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }[]> {
+async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }[]> {
   const tokens = (await store.listTokens()).filter((token) => !isRevocation(token));
   return tokens.flatMap(({ id, createdAtMs, expiresAtMs = 0 }) =>
     expiresAtMs > Date.now() && expiresAtMs - createdAtMs > HEALTH_CHECKS.token.limits.leftMs
@@ -26,4 +28,19 @@ export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: n
 export async function measureTokenEnds(store: Store, events: Pick<Events, 'tokensEndSoon'>): Promise<void> {
   const ends = await readTokenEnds(store);
   events.tokensEndSoon(ends.filter(({ atMs }) => atMs - Date.now() <= HEALTH_CHECKS.token.limits.leftMs));
+}
+
+export async function judgeTokens({ store }: Seen): Promise<Finding[]> {
+  const ends = await readTokenEnds(store);
+  return ends.map(({ id, atMs }) => ({ ...judgeEnd('token', id, atMs), permission: 'token:read' }));
+}
+
+export async function judgeMasterTokens({ store, vitals }: Seen): Promise<Finding[]> {
+  const tokens: Finding[] = [];
+  const inUse = new Map(vitals.flatMap((one) => one.master_tokens).map((token) => [token.id, token]));
+  for (const { master, id, ends_at_ms } of inUse.values()) {
+    const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
+    if (isValid) tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+  }
+  return tokens;
 }

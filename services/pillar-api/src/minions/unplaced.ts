@@ -2,6 +2,7 @@
 // minion joins those by itself, so somebody has to be told.
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
+import { shareRun } from '@colonnade/service-kit';
 import { oncePerList } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
@@ -53,7 +54,6 @@ function advise(master: string, id: string): string {
  */
 export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ warnings?: string[] }> {
   let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
-  let running: Promise<{ warnings?: string[] }> | undefined;
   const look = async () => {
     const { store } = estate;
     const marked = await readMarked(store);
@@ -84,15 +84,10 @@ export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ wa
       ],
     };
   };
-  return () => {
-    running ??= look()
-      .catch((thrown: unknown) => {
-        if (!(thrown instanceof ColonnadeError)) throw thrown;
-        return { warnings: [`Could not check whether new minions lack collections: ${thrown.message}.`] };
-      })
-      .finally(() => {
-        running = undefined;
-      });
-    return running;
-  };
+  return shareRun(() =>
+    look().catch((thrown: unknown) => {
+      if (!(thrown instanceof ColonnadeError)) throw thrown;
+      return { warnings: [`Could not check whether new minions lack collections: ${thrown.message}.`] };
+    }),
+  );
 }

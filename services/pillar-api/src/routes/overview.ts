@@ -8,7 +8,6 @@ import { listRecentChanges } from '../history/recent-changes.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measureImpact } from '../minions/counts.ts';
-import { watchUnplaced } from '../minions/unplaced.ts';
 import type { Parts } from './parts.ts';
 import { pillarsOf } from './pillars.ts';
 import { viewVersion } from './versions.ts';
@@ -18,7 +17,6 @@ import { viewVersion } from './versions.ts';
  */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   const countMinions = createMinionCounter(estate);
-  const warnOfUnplaced = watchUnplaced(estate);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, routine, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
@@ -47,11 +45,7 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => {
-      const report = reportHealth(await examine(call), principal);
-      // Without `minions`, the store is not answering.
-      const mayWarn = report.minions !== undefined && principal.access.whole.has('estate:read');
-      const warnings = [...((mayWarn && (await warnOfUnplaced()).warnings) || []), ...(report.warnings ?? [])];
-      return { body: { ...report, ...(warnings.length > 0 && { warnings }) } };
+      return { body: reportHealth(await examine(call), principal) };
     }),
     implement('DELETE /health/services/:name', async ({ params, call }) => {
       await forgetService(estate.store, params.name, (await examine(call)).survey?.services);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeSaltBoxListeners } from './judge-salt-box-listeners.ts';
+import { judgeSaltBoxListeners } from './judge-salt-box.ts';
 
 const counted = (salt_box_subscribers: number) => ({ salt_box_subscribers });
 

@@ -1,0 +1,51 @@
+// The checks that need only NATS. `status` runs them too, when pillar-api gives no report.
+import type { Evidence } from '@colonnade/contracts';
+import type { Survey } from '../inspect.ts';
+import { type Backlog, judgeFlows } from './judge-flows.ts';
+import { judgeMembers } from './judge-members.ts';
+import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
+import { judgeLeaders, judgeServices } from './judge-services.ts';
+import { judgeCopies, judgeProvisioned, judgeStoring } from './judge-streams.ts';
+import type { Check } from './run-checks.ts';
+
+export { type Check, runChecks } from './run-checks.ts';
+
+type Seen = Survey & {
+  missing: readonly Evidence[];
+  pinged: readonly string[];
+  silent: readonly string[];
+  backlogs: readonly Backlog[];
+  lostHosts?: readonly string[];
+};
+
+export const PROCESS_CHECKS: readonly Check<Seen>[] = [
+  {
+    name: 'service',
+    run: (seen) => judgeServices(seen.silent, seen.vitals, seen.notes.placement, seen.pinged),
+  },
+  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => judgeLeaders(vitals) },
+  { name: 'instances', run: (seen) => judgeMinimums(seen, seen.notes.minimums) },
+  { name: 'unknown', run: judgeUnreported },
+  { name: 'ready', run: ({ vitals }) => judgeReadiness(vitals) },
+  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => judgeClocks(vitals, vitalsWindowMs) },
+  { name: 'member', part: 'store', run: (seen) => judgeMembers(reportsOf(seen, 'pillar-api')) },
+  { name: 'member', part: 'redis', run: (seen) => judgeMembers(reportsOf(seen, 'pillar-merger')) },
+];
+
+export const STREAM_CHECKS = {
+  provisioned: {
+    name: 'provisioned',
+    part: 'nats',
+    needs: ['streams'],
+    run: ({ streams, consumers }) => judgeProvisioned(streams, consumers),
+  },
+  storing: { name: 'storing', part: 'nats', run: ({ streams, vitals }) => judgeStoring(streams, vitals) },
+  flows: { name: 'failing', run: ({ vitals, backlogs }) => judgeFlows(vitals, backlogs) },
+  copies: {
+    name: 'copies',
+    part: 'nats',
+    run: (seen) => judgeCopies('NATS server', seen.streams, seen.lostHosts),
+  },
+} satisfies Record<string, Check<Seen>>;
+
+const reportsOf = ({ vitals }: Seen, service: string) => vitals.filter((one) => one.service === service);

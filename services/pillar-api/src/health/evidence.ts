@@ -1,0 +1,114 @@
+import type { Bus } from '@colonnade/bus';
+import { dateBacklogs } from '@colonnade/bus/judge-flows';
+import { findSilent } from '@colonnade/bus/judge-processes';
+import { findLostHosts } from '@colonnade/bus/judge-services';
+import {
+  type Call,
+  ColonnadeError,
+  type Finding,
+  tlsStatus,
+  toColonnadeError,
+  unanswering,
+  unknownState,
+} from '@colonnade/contracts';
+import type { PillarApiConfig } from '../config.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Generator } from '../generated/generator.ts';
+import type { StateEvidence } from '../minions/states/evidence.ts';
+import type { Events } from '../telemetry.ts';
+import { estimateUnhandled, readBacklogs } from './backlogs.ts';
+import { readHooks } from './hook-problems.ts';
+import { readFleet } from './minion-problems.ts';
+import { expectOptionalServices } from './optional-services.ts';
+import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
+
+export type Sources = SubscriberParts & {
+  bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
+  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS'>;
+  events: Pick<Events, 'examined' | 'jobFailed'>;
+  references: ReferenceCache;
+  evidence: Pick<StateEvidence, 'gap'>;
+  findEmergencies(): Promise<Finding[]>;
+  findStuckProtections(): Promise<Finding[]>;
+  generator: Pick<Generator, 'lastPass'>;
+};
+/** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
+export type Keep = <T>(create: (sources: Sources) => T) => T;
+/** What every check gets. Evidence that could not be read is empty or undefined. */
+export type Seen = Awaited<ReturnType<typeof collectEvidence>>;
+export type Survey = Awaited<ReturnType<Bus['survey']>>;
+
+const SURVEY_KEPT_MS = 3000;
+const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
+/** Waiting for a stream uses up the call's time budget, so the services are not asked either. */
+const BEHIND_STREAMS = ['streams', 'hook-runner', 'tls-rotator'] as const;
+const OUTAGES: Readonly<Record<string, Pick<Finding, 'part' | 'lacks'>>> = {
+  NATS: { part: 'nats', lacks: ['nats', 'vitals', ...BEHIND_STREAMS] },
+  'The store': { part: 'store', lacks: ['store'] },
+  'hook-runner': { part: 'hook-runner', lacks: ['hook-runner'] },
+  'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
+};
+const NO_SURVEY: Survey = {
+  ...{ services: [], vitals: [], vitalsWindowMs: 0, streams: [], consumers: [], storageFault: undefined },
+  notes: { lastBackup: undefined, certificates: [], placement: [], minimums: {} },
+};
+const trackInboxes = () => new Map<string, number>();
+
+/** Reads what the checks and the report share. A read that fails is listed in `failures`, and the others continue. */
+export async function collectEvidence(sources: Sources, keep: Keep, call: Call) {
+  const { store, bus, events } = sources;
+  const failures = new Map<string, Finding>();
+  const read = <T>(what: string, answer: Promise<T>) =>
+    answer.catch((thrown: unknown): undefined => {
+      if (!(thrown instanceof ColonnadeError)) events.jobFailed('measureHealth', thrown);
+      const detail = `${toColonnadeError(thrown).message}. ${TRY_AGAIN}`;
+      const outage = { ...unanswering(what, `${what} is unreachable`, detail), ...OUTAGES[what] };
+      if (!failures.has(what)) failures.set(what, what in OUTAGES ? outage : unknownState(what, detail));
+    });
+  const survey = await read('NATS', keep(shareSurvey)());
+  const { services, vitals, notes, storageFault } = survey ?? NO_SURVEY;
+  const intact = storageFault === undefined ? survey : undefined;
+  const { streams, consumers } = intact ?? NO_SURVEY;
+  const pinged = services.map(({ name }) => name);
+  const runs = (service: string) => (pinged.includes(service) ? intact : undefined);
+  const [outbox, fleet, subscribers, optional, tls, hooks, backlogs] = await Promise.all([
+    read('The store', store.readOutbox(1)),
+    read('The store', readFleet(store, sources.evidence.gap())),
+    read('The store', examineSubscribers(sources, keep(trackInboxes))),
+    read('The store', expectOptionalServices(store, services)),
+    runs('tls-rotator') && read('tls-rotator', bus.request(tlsStatus, {}, call)),
+    runs('hook-runner') && read('hook-runner', readHooks(bus, call)),
+    intact && read("the readers' oldest messages", readBacklogs(bus, intact)),
+  ]);
+  const inboxes = subscribers?.reached ?? [];
+  const unhandled = intact && (await read('the waiting events', estimateUnhandled(bus, intact, inboxes)));
+  // This process answers too, so no vitals at all means that NATS did not pass the request on.
+  const ofBus = { nats: survey, vitals: vitals[0], streams: intact, 'hook-runner': hooks };
+  const required = { ...ofBus, store: outbox ?? fleet };
+  return {
+    ...sources,
+    ...(survey ?? NO_SURVEY),
+    ...{ keep, survey, consumers, pinged, outbox, fleet, subscribers, optional, tls, hooks, unhandled },
+    silent: survey ? findSilent(survey, optional ?? []) : [],
+    lostHosts: findLostHosts(vitals, notes.placement, pinged),
+    backlogs: backlogs ?? dateBacklogs(streams, consumers),
+    failures: [...failures.values()],
+    missing: (Object.keys(required) as (keyof typeof required)[]).filter((one) => !required[one]),
+  };
+}
+
+export function judgeStorage({ storageFault }: Seen): Finding[] {
+  if (storageFault === undefined) return [];
+  const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
+  return [unanswering('NATS', 'A NATS stream is not responding', detail, BEHIND_STREAMS)];
+}
+
+/** A survey queries every process, so callers within three seconds share the result. */
+function shareSurvey({ bus }: Sources): Bus['survey'] {
+  let kept: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
+  return () => {
+    if (kept === undefined || kept.untilMs < performance.now())
+      kept = { untilMs: performance.now() + SURVEY_KEPT_MS, found: bus.survey() };
+    return kept.found;
+  };
+}

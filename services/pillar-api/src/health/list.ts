@@ -1,0 +1,74 @@
+import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
+import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
+import { HEALTH_CHECKS, type HealthCheck } from '@colonnade/contracts';
+import { watchReferences } from './broken-references.ts';
+import { judgeStorage, type Seen, type Sources } from './evidence.ts';
+import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } from './hook-problems.ts';
+import { judgeBridge } from './judge-bridge.ts';
+import { judgeBridgeKeys } from './judge-bridge-keys.ts';
+import { judgeDisks, judgeStoreDisk, judgeUnreadable } from './judge-disks.ts';
+import { judgeBackup, judgeOwnCertificates } from './judge-ends.ts';
+import { judgeGenerated } from './judge-generated.ts';
+import { judgeIssuers } from './judge-issuers.ts';
+import { judgeOutbox } from './judge-outbox.ts';
+import { judgeRootKey } from './judge-root-key.ts';
+import { judgeRotations } from './judge-rotation.ts';
+import { judgeSaltBox, judgeSaltBoxListeners } from './judge-salt-box.ts';
+import { judgeLockedOut } from './locked-out-masters.ts';
+import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
+import { judgeOlderMerges } from './older-merges.ts';
+import { judgeSilentMasters } from './silent-masters.ts';
+import { judgeMasterTokens, judgeTokens } from './token-ends.ts';
+import { unplacedMinions } from './unplaced-minions.ts';
+
+const trackReferences = ({ store, references }: Sources) => watchReferences(store, references);
+
+/** Every health check. Problems of the same urgency are reported in this order. */
+export const CHECKS: readonly Check<Seen>[] = [
+  ...PROCESS_CHECKS,
+  { name: 'service', part: 'redis', run: ({ vitals, pinged }) => judgeBridge(vitals, pinged) },
+  { name: 'service', part: 'pillar-merger', run: ({ vitals }) => judgeSaltBox(vitals) },
+  { name: 'salt_box', part: 'pillar-merger', run: ({ vitals }) => judgeSaltBoxListeners(vitals) },
+  { name: 'root_key', part: 'crypto-kms', run: ({ vitals }) => judgeRootKey(vitals) },
+  { name: 'merges', part: 'masters', run: ({ vitals }) => judgeOlderMerges(vitals) },
+  { name: 'bridge_key', part: 'masters', run: ({ vitals }) => judgeBridgeKeys(vitals) },
+  { name: 'issuer', part: 'pillar-api', run: ({ vitals }) => judgeIssuers(vitals) },
+  { name: 'failed_events', part: 'hook-runner', run: ({ vitals }) => judgeFailedEvents(vitals) },
+  { name: 'skipped_hook', part: 'hook-runner', run: ({ vitals }) => judgeSkippedHooks(vitals) },
+  { name: 'disk', run: ({ vitals }) => judgeDisks(vitals) },
+  { name: 'unknown', run: ({ vitals }) => judgeUnreadable(vitals) },
+  { name: 'own_certificate', run: ({ vitals, notes }) => judgeOwnCertificates([...vitals, notes]) },
+  { name: 'backup', run: ({ notes }) => judgeBackup(notes.lastBackup) },
+  STREAM_CHECKS.provisioned,
+  STREAM_CHECKS.storing,
+  { name: 'stream', part: 'nats', run: ({ streams, unhandled }) => judgeFill(streams, unhandled) },
+  STREAM_CHECKS.copies,
+  STREAM_CHECKS.flows,
+  { name: 'service', part: 'nats', run: judgeStorage },
+  {
+    name: 'reader',
+    run: (seen) => judgeReaders(seen.consumers, seen.silent, seen.notes.placement, seen.lostHosts),
+  },
+  { name: 'rotation', part: 'tls-rotator', run: judgeRotations },
+  { name: 'hook', part: 'hook-runner', run: ({ hooks }) => hooks && judgeHooks(hooks) },
+  { name: 'generation', part: 'hook-runner', run: ({ hooks }) => hooks && judgeGeneration(hooks) },
+  { name: 'token', needs: ['store'], run: judgeTokens },
+  { name: 'master_token', part: 'masters', needs: ['store'], run: judgeMasterTokens },
+  { name: 'disk', part: 'store', needs: ['store'], run: judgeStoreDisk },
+  { name: 'outbox', part: 'pillar-api', run: judgeOutbox },
+  { name: 'references', needs: ['store'], run: ({ keep }) => keep(trackReferences)() },
+  { name: 'rejected', part: 'hook-runner', run: ({ fleet }) => fleet && judgeRejected(fleet) },
+  { name: 'failed_minions', part: 'masters', run: ({ fleet }) => fleet && judgeFailedMinions(fleet) },
+  { name: 'minion_states', run: ({ fleet }) => judgeGap(fleet?.gap) },
+  { name: 'silent_master', part: 'masters', run: judgeSilentMasters },
+  { name: 'locked_out', part: 'masters', run: judgeLockedOut },
+  { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
+  { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
+  { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
+  { name: 'generated', run: ({ generator }) => judgeGenerated(generator.lastPass()) },
+  unplacedMinions,
+];
+
+/** Describes every kind of problem, for the report, the alerts and the manual. */
+export const RULES: Record<string, HealthCheck> = { ...HEALTH_CHECKS };
+for (const { name, needs = [], problem } of CHECKS) if (problem) RULES[name] = { ...problem, needs };
