@@ -82,9 +82,15 @@ async function readDisk(folder: string): Promise<Vitals['disks'][number]> {
 async function readCertificateFile(file: string): Promise<Certificate[]> {
   const all = ((await readFile(file, 'utf8')).match(PEM) ?? [])
     .map((pem) => new X509Certificate(pem))
-    .map((one) => describe(one, (one.subject ?? file).split('\n').at(-1)?.replace(/^CN=/u, '') ?? file))
+    .map((one) => describe(one, one.subject ?? file))
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
-  const latest = [...new Map(all.map((one) => [one.name, one])).values()];
+  const shorten = ({ name }: Certificate) => name.split('\n').at(-1)?.replace(/^CN=/u, '') ?? name;
+  // Subjects can end alike, such as in an email address. Only the last to expire then gets the short name.
+  const owners = new Map(all.map((one) => [shorten(one), one]));
+  const latest = Array.from(new Map(all.map((one) => [one.name, one])).values(), (one) => ({
+    ...one,
+    name: owners.get(shorten(one)) === one ? shorten(one) : one.name.replaceAll('\n', ', '),
+  }));
   const inUse = latest.filter(({ is_ca, ends_at_ms }) => !is_ca || ends_at_ms > Date.now());
   return inUse.length > 0 ? inUse : latest;
 }
