@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { judgeStates } from '@colonnade/bus/judge-flows';
-import { openSqliteStore } from '@colonnade/estate-store';
+import { ColonnadeError } from '@colonnade/contracts';
+import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { noteMinions } from '../minions/states/record.ts';
@@ -44,3 +45,30 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
   await lease();
   assert.deepEqual(await problemsAfter(), []);
 });
+
+for (const [what, more] of Object.entries({
+  "a lease or a token's use on MongoDB": {
+    canKeepEvidence() {},
+    acquireLease: async () => ({}),
+    noteTokenUse() {},
+  },
+  'a lease that SQLite refuses': { acquireLease() {} },
+}))
+  test(`${what} does not clear failed transactions`, async () => {
+    const flows = createFlows(
+      { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as Meters,
+      () => 0,
+    );
+    let isFull = true;
+    const write = async () => {
+      if (isFull) throw new ColonnadeError('unavailable', 'the disk is full');
+    };
+    const store = watchWrites({ write, ...more } as unknown as EstateStore, flows);
+    await assert.rejects(store.write({} as never));
+    await store.acquireLease('job', 'me', 1000);
+    if ('noteTokenUse' in more) await store.noteTokenUse('id', 1);
+    assert.equal(flows.readFlows()[0]?.failures?.count, 1);
+    isFull = false;
+    await store.write({} as never);
+    assert.deepEqual(flows.readFlows(), []);
+  });

@@ -11,25 +11,35 @@ const NEXT_WRITE_MS = 30_000;
  */
 export function watchWrites(store: EstateStore, flows: Pick<Metrics, 'flow'>): EstateStore {
   const flow = flows.flow('store');
+  const isSqlite = store.canKeepEvidence === undefined;
+  /** After a transaction fails, only another transaction counts as a recovery until this time. */
+  let failingUntilMs = 0;
+  /** @param commits whether a call with this result, or a failed one without any, needed a transaction */
   const watched =
-    <Given extends unknown[], Result>(write: (...given: Given) => Promise<Result>) =>
+    <Given extends unknown[], Result>(
+      write: (...given: Given) => Promise<Result>,
+      commits: (result?: Result) => boolean = () => true,
+    ) =>
     async (...given: Given): Promise<Result> => {
       try {
         const result = await write(...given);
-        flow.recovered();
+        if (commits(result)) failingUntilMs = 0;
+        if (performance.now() >= failingUntilMs) flow.recovered();
         return result;
       } catch (thrown) {
-        if (thrown instanceof ColonnadeError && thrown.code === 'unavailable')
-          flow.failed(thrown, NEXT_WRITE_MS);
+        if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unavailable') throw thrown;
+        if (commits()) failingUntilMs = performance.now() + 2 * NEXT_WRITE_MS;
+        flow.failed(thrown, NEXT_WRITE_MS);
         throw thrown;
       }
     };
   return {
     ...store,
     write: watched(store.write),
-    acquireLease: watched(store.acquireLease),
-    noteTokenUse: watched(store.noteTokenUse),
+    // MongoDB needs no transaction for these two, and SQLite writes nothing for a lease that it refuses.
+    acquireLease: watched(store.acquireLease, (lease) => isSqlite && lease !== undefined),
+    noteTokenUse: watched(store.noteTokenUse, () => isSqlite),
     // An outdated MongoDB role refuses only these writes, and has a check of its own.
-    noteMinions: store.canKeepEvidence === undefined ? watched(store.noteMinions) : store.noteMinions,
+    noteMinions: isSqlite ? watched(store.noteMinions) : store.noteMinions,
   };
 }
