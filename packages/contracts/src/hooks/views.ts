@@ -139,6 +139,8 @@ export const hooksHistory = defineEndpoint({
   request: z.strictObject({
     event: zHookEventName.optional(),
     event_ids: z.literal(true).optional(),
+    /** Asks only for the event's latest failure that no success has cleared. 0.5.0 and earlier reject this field. */
+    unresolved: z.literal(true).optional(),
     ...zPage,
   }),
   /** Newest first. */

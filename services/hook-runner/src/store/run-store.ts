@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
 import { type ProcessMark, processBirth } from '../run/process.ts';
 import {
   type HookResult,
@@ -40,6 +40,16 @@ type OutcomeRow = Omit<HookOutcome, 'said' | 'slow'> & { slow: number | null } &
 /** Hook output can be large, so read only this many characters from its end, with some slack for whitespace. */
 const READ_CHARACTERS = 4 * SAID_CHARACTERS;
 
+/**
+ * Finds the newest run that is either a subject's last and a failure, or that clears every failure before it, as a
+ * successful manual run or generation does.
+ */
+const DECISIVE_RUN = `
+  SELECT max(rowid) AS place, *, subject GLOB '/hooks/*' OR event GLOB 'policy-generation-*' AS clears_all FROM runs
+  WHERE event = ?1 AND begun_ms > ?2 AND status IS NOT NULL
+    AND (clears_all OR subject IN (SELECT subject FROM runs WHERE event = ?1 AND begun_ms > ?2 AND status = 'error'))
+  GROUP BY subject HAVING status = 'error' OR clears_all ORDER BY place DESC LIMIT 1`;
+
 /** Stores past and current runs. Only the leader can write: once another runner takes over, every write is rejected. */
 export type RunStore = Disposable & {
   generations: GenerationStore;
@@ -60,6 +70,8 @@ export type RunStore = Disposable & {
   ended(id: string): RunRecord | undefined;
   /** Returns runs newest first, optionally only those whose `place` is less than `before`. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
+  /** Returns the event's latest failure of the past day that no success has cleared, if there is one. */
+  unresolved(event: string): readonly RunRecord[];
   /** Returns the processes of hooks whose exit was never recorded. */
   underWay(): readonly ProcessMark[];
   forgetBefore(ms: number): void;
@@ -107,6 +119,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       work();
     }, durability);
   let link: CopyLink | undefined;
+  /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
+  const sound = new Set<string>();
   const shared = createSharedPolicies(db, write, () => link);
   const begin = ({ id, event, subject, eventId }: RunId) =>
     db.run(
@@ -190,6 +204,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     },
     end: (run, { status, notRun, fault }) =>
       write(() => {
+        if (status === 'error') sound.delete(run.event);
         begin(run);
         db.run(
           'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ? WHERE id = ?',
@@ -211,6 +226,13 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           ...[before, event ?? null, limit],
         )
         .map(read),
+    unresolved(event) {
+      if (sound.has(event)) return [];
+      const row = db.get<RunRow>(DECISIVE_RUN, event, nowMs() - HEALTH_CHECKS.hook.limits.pastMs);
+      if (row?.status === 'error') return [read(row)];
+      sound.add(event);
+      return [];
+    },
     underWay: () =>
       db.all<ProcessMark>(
         `SELECT pid, pid_birth AS birth FROM results

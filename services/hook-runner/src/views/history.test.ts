@@ -139,3 +139,25 @@ test('a finished generation reports a failed end hook and its output', () => {
     ['finished', 'policy-generation-finished/20-tell: exit code 1: no mail server'],
   );
 });
+
+test('a failure stays unresolved behind any number of other runs, until its subject succeeds or a day passes', async () => {
+  await using dir = await tempDir('history');
+  let nowMs = Date.now();
+  using store = openRunStore(path.join(dir.path, 'hooks.sqlite'), { nowMs: () => nowMs });
+  const unresolvedAfter = (status: 'ok' | 'error', subjects: string[], event = 'node-post-acceptance') => {
+    for (const subject of subjects)
+      store.end({ id: String(nowMs++), event, subject }, { status, notRun: [], fault: undefined });
+    const { runs } = viewRuns({ event, limit: LIMITS.healthHookRuns, unresolved: true }, store);
+    return runs.find((run) => run.status === 'error')?.subject;
+  };
+  assert.equal(unresolvedAfter('ok', ['a']), undefined);
+  assert.equal(unresolvedAfter('error', ['a', 'b']), 'b');
+  assert.equal(unresolvedAfter('ok', names(LIMITS.healthHookRuns)), 'b');
+  assert.equal(unresolvedAfter('ok', ['b']), 'a');
+  assert.equal(unresolvedAfter('ok', ['/hooks/node-post-acceptance']), undefined);
+  assert.equal(unresolvedAfter('error', ['a'], 'policy-generation-started'), 'a');
+  assert.equal(unresolvedAfter('ok', ['b'], 'policy-generation-started'), undefined);
+  assert.equal(unresolvedAfter('error', ['c']), 'c');
+  nowMs += 86_400_000;
+  assert.equal(unresolvedAfter('ok', []), undefined);
+});

@@ -18,11 +18,12 @@ const REASON_CHARACTERS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
-  { event, limit, after, event_ids: withIds }: z.output<typeof hooksHistory.request>,
-  store: Pick<RunStore, 'history'>,
+  { event, limit, after, event_ids: withIds, unresolved }: z.output<typeof hooksHistory.request>,
+  store: Pick<RunStore, 'history' | 'unresolved'>,
 ): z.output<typeof hooksHistory.response> {
   const known = event === undefined ? undefined : eventNamed(event);
-  const rows = store.history(limit + 1, known, placeOf(after));
+  const rows =
+    unresolved && known ? store.unresolved(known) : store.history(limit + 1, known, placeOf(after));
   // Always include at least one run, or a paging caller could never get past an oversized one.
   const runs = takeWithinLimit(
     rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),

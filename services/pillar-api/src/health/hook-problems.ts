@@ -12,6 +12,7 @@ import {
   LIMITS,
   plural,
   quantity,
+  toColonnadeError,
   VETO_EVENTS,
   type Vitals,
   type zHookRunView,
@@ -31,7 +32,14 @@ export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
     ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
   );
   const histories = await Promise.all(
-    used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
+    used.map(({ event }) => {
+      const latest = { event, limit: LIMITS.healthHookRuns };
+      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((thrown: unknown) => {
+        // An older hook-runner rejects `unresolved`.
+        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        return bus.request(hooksHistory, latest, call);
+      });
+    }),
   );
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
   return { events, histories, last };
