@@ -270,7 +270,7 @@ export async function createPillarApi(
   const generate = generateRoute({ estate, kms, keys, auditor });
   const readVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    withReadiness(health, createOwnVitals(config, store, events.countRequests)),
+    withReadiness(health, createOwnVitals(config, store, events.countRequests, generator.lastPass)),
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];

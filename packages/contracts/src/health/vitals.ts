@@ -45,6 +45,16 @@ export const zVitals = z.object({
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
   members: z.array(zMember).optional(),
+  /** Sent only by pillar-api, after 0.5.0: what its last pass over all generated values found, and how long ago. */
+  generated: z
+    .object({
+      age_ms: zAmount,
+      overdue: z.array(
+        z.object({ about: z.string(), count: zAmount, example: z.string(), is_urgent: z.boolean() }),
+      ),
+      authorities: z.array(z.object({ name: z.string(), expires_at_ms: int() })),
+    })
+    .optional(),
   /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */

@@ -1,4 +1,4 @@
-import { parseEnv, readOutline } from '@colonnade/contracts';
+import { clipText, parseEnv, readOutline, type Vitals } from '@colonnade/contracts';
 import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
 import { backoffMs } from '@colonnade/service-kit/backoff';
 import type { Round } from '@colonnade/service-kit/jobs';
@@ -19,7 +19,7 @@ export type Generator = {
   /** Runs one round of the job while the lease is held. */
   run(round: Round): Promise<void>;
   /** Returns the results of this process's last pass over the whole estate. */
-  lastPass(): Pick<Pass, 'overdue' | 'authorities'> | undefined;
+  lastPass(): Vitals['generated'];
 };
 
 /** A periodic pass picks up any work that a killed process left behind. */
@@ -30,6 +30,9 @@ const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
  * always due.
  */
 const REST_FACTOR = 4;
+/** These keep the vitals within one message. */
+const MOST_OVERDUE = 200;
+const EXAMPLE_CHARS = 600;
 
 export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
   /** Minions whose memberships have changed, as `master/id`. */
@@ -41,6 +44,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
   let failedPasses = 0;
   let notices = 0;
   let last: Pass | undefined;
+  let lastAtMs: number | undefined;
   const askAt = (atMs: number): void => {
     notices += 1;
     nextMs = Math.min(nextMs, atMs);
@@ -87,6 +91,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     startOver();
     const startedMs = performance.now();
     last = await runPass(findAllSlots(store), parts, round);
+    lastAtMs = performance.now();
     restUntilMs = Date.now() + REST_FACTOR * (performance.now() - startedMs - last.makingMs);
     failedPasses = last.isUnfinished ? failedPasses + 1 : 0;
     askAt(last.nextMs);
@@ -119,6 +124,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
       // Don't take the lease for an estate without outlines.
       if (seen === notices) startOver();
       last = undefined;
+      lastAtMs = performance.now();
       return false;
     },
     async run(round) {
@@ -129,7 +135,23 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
         throw thrown;
       }
     },
-    lastPass: () => last,
+    lastPass: () => (lastAtMs === undefined ? undefined : summarize(last, performance.now() - lastAtMs)),
+  };
+}
+
+function summarize(pass: Pass | undefined, ageMs: number): Vitals['generated'] {
+  const overdue = [...(pass?.overdue ?? [])].sort(([, a], [, b]) => Number(b.isUrgent) - Number(a.isUrgent));
+  return {
+    age_ms: Math.round(ageMs),
+    overdue: overdue
+      .slice(0, MOST_OVERDUE)
+      .map(([about, { count, example, isUrgent }]) => ({
+        about,
+        count,
+        example: clipText(example, EXAMPLE_CHARS),
+        is_urgent: isUrgent,
+      })),
+    authorities: (pass?.authorities ?? []).map(({ name, expires_at_ms }) => ({ name, expires_at_ms })),
   };
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, hooksGenerations, startCall, type Vitals } from '@colonnade/contracts';
+import { ColonnadeError, hooksGenerations, hooksHistory, startCall, type Vitals } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -120,4 +120,31 @@ test('an outage is one problem, however many checks it stops', async () => {
     parts.flatMap(({ name, problems }) => problems.map((title) => `${name}: ${title}`)),
     ['nats: NATS is unreachable', 'store: The store is unreachable'],
   );
+});
+
+test('hook-runner is asked for its unresolved failure, and an older one for its latest runs', async () => {
+  const event = 'key-changed';
+  const failed = { event, subject: 'a', status: 'error', begun_at: new Date().toISOString(), results: [] };
+  for (const isOlder of [false, true]) {
+    const request = async (endpoint: unknown, { unresolved = false }) => {
+      if (endpoint !== hooksHistory) return { events: [{ event, hooks: [{}] }], generations: [] };
+      if (isOlder && unresolved) throw new ColonnadeError('bad_request', 'unknown field');
+      return { runs: isOlder || unresolved ? [failed] : [] };
+    };
+    assert.equal((await examine({ bus: { request } })).titlesOf('hook').length, 1);
+  }
+});
+
+test('the latest pass over the generated values counts, whichever replica made it', async () => {
+  const overdue = [{ about: 'db', count: 2, example: 'no CA', is_urgent: true }];
+  const titlesIfFailed = async (age_ms: number) => {
+    const passes = [
+      { age_ms: 5000, overdue: [] },
+      { age_ms, overdue },
+    ];
+    const vitals = passes.map((pass) => ({ generated: { ...pass, authorities: [] } }));
+    return (await examine({ vitals })).titlesOf('generated');
+  };
+  assert.deepEqual(await titlesIfFailed(1000), ['2 generated values of db cannot be created']);
+  assert.deepEqual(await titlesIfFailed(9000), []);
 });

@@ -1,10 +1,12 @@
 import { type Finding, quantity } from '@colonnade/contracts';
-import type { Generator } from '../generated/generator.ts';
+import type { Seen } from './evidence.ts';
 import { judgeOwnEnd } from './judge-ends.ts';
 
-/** Reports the values that the last pass could not generate, and when the CAs expire. */
-export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding[] {
-  const overdue = Array.from(pass?.overdue ?? [], ([about, { count, example, isUrgent }]): Finding => {
+/** Reports the values that the latest pass of any replica could not generate, and when the CAs expire. */
+export function judgeGenerated({ vitals, generator }: Seen): Finding[] {
+  const passes = vitals.flatMap(({ generated }) => generated ?? []).sort((a, b) => a.age_ms - b.age_ms);
+  const pass = passes[0] ?? generator.lastPass();
+  const overdue = (pass?.overdue ?? []).map(({ about, count, example, is_urgent: isUrgent }): Finding => {
     const title = `${quantity(count, 'generated value')} of ${about} cannot be created`;
     const detail = `${example}. Colonnade keeps trying.`;
     return { check: 'generated', about, problem: { urgency: isUrgent ? 'now' : 'soon', title, detail } };

@@ -65,7 +65,7 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
   { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
   { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
-  { name: 'generated', run: ({ generator }) => judgeGenerated(generator.lastPass()) },
+  { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];
 

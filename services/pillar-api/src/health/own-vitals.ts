@@ -9,6 +9,7 @@ export function createOwnVitals(
   config: PillarApiConfig,
   estate: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
+  lastPass: () => OwnVitals['generated'],
 ): () => Promise<OwnVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   const read = createVitalsReader({
@@ -23,6 +24,7 @@ export function createOwnVitals(
   return async () => ({
     ...(await read()),
     requests: await countRequests(),
+    generated: lastPass(),
     members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),
   });
 }
