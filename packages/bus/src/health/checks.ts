@@ -9,6 +9,7 @@ import { judgeCopies, judgeProvisioned, judgeStoring } from './judge-streams.ts'
 import type { Check } from './run-checks.ts';
 
 export { type Check, runChecks } from './run-checks.ts';
+export type { Survey };
 
 type Seen = Survey & {
   missing: readonly Evidence[];

@@ -143,14 +143,12 @@ function summarize(pass: Pass | undefined, ageMs: number): Vitals['generated'] {
   const overdue = [...(pass?.overdue ?? [])].sort(([, a], [, b]) => Number(b.isUrgent) - Number(a.isUrgent));
   return {
     age_ms: Math.round(ageMs),
-    overdue: overdue
-      .slice(0, MOST_OVERDUE)
-      .map(([about, { count, example, isUrgent }]) => ({
-        about,
-        count,
-        example: clipText(example, EXAMPLE_CHARS),
-        is_urgent: isUrgent,
-      })),
+    overdue: overdue.slice(0, MOST_OVERDUE).map(([about, { count, example, isUrgent }]) => ({
+      about,
+      count,
+      example: clipText(example, EXAMPLE_CHARS),
+      is_urgent: isUrgent,
+    })),
     authorities: (pass?.authorities ?? []).map(({ name, expires_at_ms }) => ({ name, expires_at_ms })),
   };
 }

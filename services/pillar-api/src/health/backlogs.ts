@@ -1,10 +1,10 @@
 import type { Bus } from '@colonnade/bus';
+import type { Survey } from '@colonnade/bus/health-checks';
 import { type Backlog, dateBacklogs } from '@colonnade/bus/judge-flows';
 import type { Unhandled } from '@colonnade/bus/judge-streams';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { slowestReader } from '../service-events/trim.ts';
 import { bytesOf } from '../service-events/usage.ts';
-import type { Survey } from './evidence.ts';
 
 /** A reader's position in the service event stream. */
 export type Reached = { reader: string; handledUntil(): number };

@@ -1,4 +1,5 @@
 import type { Bus } from '@colonnade/bus';
+import type { Survey } from '@colonnade/bus/health-checks';
 import { dateBacklogs } from '@colonnade/bus/judge-flows';
 import { findSilent } from '@colonnade/bus/judge-processes';
 import { findLostHosts } from '@colonnade/bus/judge-services';
@@ -36,7 +37,6 @@ export type Sources = SubscriberParts & {
 export type Keep = <T>(create: (sources: Sources) => T) => T;
 /** What every check gets. Evidence that could not be read is empty or undefined. */
 export type Seen = Awaited<ReturnType<typeof collectEvidence>>;
-export type Survey = Awaited<ReturnType<Bus['survey']>>;
 
 const SURVEY_KEPT_MS = 3000;
 const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
@@ -49,7 +49,12 @@ const OUTAGES: Readonly<Record<string, Pick<Finding, 'part' | 'lacks'>>> = {
   'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
 };
 const NO_SURVEY: Survey = {
-  ...{ services: [], vitals: [], vitalsWindowMs: 0, streams: [], consumers: [], storageFault: undefined },
+  services: [],
+  vitals: [],
+  vitalsWindowMs: 0,
+  streams: [],
+  consumers: [],
+  storageFault: undefined,
   notes: { lastBackup: undefined, certificates: [], placement: [], minimums: {} },
 };
 const trackInboxes = () => new Map<string, number>();
@@ -88,7 +93,17 @@ export async function collectEvidence(sources: Sources, keep: Keep, call: Call) 
   return {
     ...sources,
     ...(survey ?? NO_SURVEY),
-    ...{ keep, survey, consumers, pinged, outbox, fleet, subscribers, optional, tls, hooks, unhandled },
+    keep,
+    survey,
+    consumers,
+    pinged,
+    outbox,
+    fleet,
+    subscribers,
+    optional,
+    tls,
+    hooks,
+    unhandled,
     silent: survey ? findSilent(survey, optional ?? []) : [],
     lostHosts: findLostHosts(vitals, notes.placement, pinged),
     backlogs: backlogs ?? dateBacklogs(streams, consumers),

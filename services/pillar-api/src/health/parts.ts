@@ -1,5 +1,5 @@
+import type { Survey } from '@colonnade/bus/health-checks';
 import { AUDIT_STREAM, type Finding, type Part, type PartName } from '@colonnade/contracts';
-import type { Survey } from './evidence.ts';
 import type { Examination } from './examine.ts';
 
 type Evidence = Pick<Part, 'state' | 'note' | 'count'>;
