@@ -12,6 +12,7 @@ import { AUDIT_STREAM, auditSubject, type HealthReport, mergerAclRules } from '@
 import { startService } from '@colonnade/embedded';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { createSentinel } from '../../services/pillar-merger/src/bridge/redis.ts';
+import { cliProgram } from '../support/bundles.ts';
 import { startHealthApi } from '../support/health.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startRealBus } from '../support/real-bus.ts';
@@ -20,7 +21,7 @@ import { startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 
 const owned = new AsyncDisposableStack();
 after(() => owned.disposeAsync());

@@ -25,13 +25,14 @@ import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
 import { makeCa } from '../../services/tls-rotator/test/pki.ts';
 import { outsideOf } from '../events/world.ts';
+import { cliProgram } from '../support/bundles.ts';
 import { watchHealth } from '../support/health.ts';
 import { natsForTests } from '../support/servers.ts';
 import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
 const PATIENT = { limitMs: 120_000, everyMs: 500 };
