@@ -1,12 +1,11 @@
-import type { HealthCheck } from '../../packages/contracts/src/health/checks.ts';
-import { RULES } from '../../services/pillar-api/src/health/list.ts';
+import { HEALTH_CHECKS, type HealthCheck } from '../../packages/contracts/src/health/checks.ts';
 
 const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
 
 /** Appends each health check's alert to the handwritten rules. */
 export function withHealthAlerts(rules: string): string {
   const [written = ''] = rules.split(MARK);
-  const added = Object.entries(RULES).map(([name, check]) => ruleOf(name, check));
+  const added = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, check]) => ruleOf(name, check));
   return `${written}${MARK}  - name: colonnade-health\n    rules:\n${added.join('')}`;
 }
 

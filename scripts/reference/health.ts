@@ -1,5 +1,5 @@
-import { EVIDENCE, quantity } from '../../packages/contracts/src/index.ts';
-import { CHECKS, RULES } from '../../services/pillar-api/src/health/list.ts';
+import { EVIDENCE, HEALTH_CHECKS, type HealthCheck, quantity } from '../../packages/contracts/src/index.ts';
+import { CHECKS } from '../../services/pillar-api/src/health/list.ts';
 import { code, page, table } from './markdown.ts';
 
 const SPANS = [
@@ -10,7 +10,7 @@ const SPANS = [
 ] as const;
 
 export function healthPage(): string {
-  const rows = Object.entries(RULES).map(([name, { alert, when, needs, limits }]) => [
+  const rows = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, { alert, when, needs, limits }]) => [
     code(name),
     code(alert),
     when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),

@@ -1,7 +1,7 @@
 import {
   type Evidence,
   type Finding,
-  type HealthCheck,
+  type HealthCheckName,
   type PartName,
   toColonnadeError,
   unknownState,
@@ -9,16 +9,13 @@ import {
 
 /** A finding gets its check's name and part, unless it has its own. */
 type Found = readonly (Partial<Finding> & { about: string })[] | undefined;
+/** `HEALTH_CHECKS` describes a check that can find problems. For one that only warns, the manual quotes `warnsWhen`. */
+type Described = { name: HealthCheckName; warnsWhen?: never } | { name: string; warnsWhen: string };
 
-export type Check<Seen> = {
-  name: string;
+export type Check<Seen> = Described & {
   part?: PartName;
   /** The check is skipped while any of this is missing. */
   needs?: readonly Evidence[];
-  /** Describes its problems and their alert, unless `HEALTH_CHECKS` does. */
-  problem?: Omit<HealthCheck, 'needs'>;
-  /** Completes "warns when" in the manual. */
-  warnsWhen?: string;
   run(seen: Seen): Found | Promise<Found>;
 };
 
@@ -28,14 +25,14 @@ export async function runChecks<Seen extends { missing: readonly Evidence[] }>(
   seen: Seen,
   log?: (thrown: unknown) => void,
 ): Promise<Finding<string>[]> {
-  const found = checks.map(async ({ name, part, needs, problem, warnsWhen, run }) => {
+  const found = checks.map(async ({ name, part, needs, warnsWhen, run }) => {
     if (needs?.some((one) => seen.missing.includes(one))) return [];
     try {
       return ((await run(seen)) ?? []).map((one) => ({ check: name, part, ...one }));
     } catch (thrown) {
       log?.(thrown);
       const detail = `The check "${name}" failed: ${toColonnadeError(thrown).message}.`;
-      if (warnsWhen && !problem) return [{ check: name, about: 'unknown', warning: detail }];
+      if (warnsWhen) return [{ check: name, about: 'unknown', warning: detail }];
       return [unknownState(`the evidence for ${name}`, detail)];
     }
   });

@@ -40,7 +40,7 @@ const increased = (counter: string) =>
 
 /**
  * The conditions that can bring an installation down. This list defines the lines of `colonnade health`, the `check`
- * label of its metrics, the alert rules and the manual's table. A check that only pillar-api needs can bring its own.
+ * label of its metrics, the alert rules and the manual's table.
  */
 export const HEALTH_CHECKS = {
   service: {

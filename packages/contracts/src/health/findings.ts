@@ -61,19 +61,18 @@ export function withUnknowns(findings: Finding<string>[], missing: readonly Evid
   return [...findings, ...unexplained.map((one) => unknownState(EVIDENCE[one], advice, [one]))];
 }
 
+/** A check that only warns is not in the table. */
+export const kindOfCheck = (check: string): HealthCheck['kind'] =>
+  HEALTH_CHECKS[check as HealthCheckName]?.kind ?? 'service';
+
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
-export function listProblems(
-  findings: readonly Finding<string>[],
-  rules: Readonly<Record<string, HealthCheck>> = HEALTH_CHECKS,
-): HealthProblem[] {
+export function listProblems(findings: readonly Finding<string>[]): HealthProblem[] {
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
-    const unknown = Object.entries(rules)
+    const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
       .filter(([, { needs }]) => needs.some((one) => lacks.includes(one)))
       .map(([name]) => name);
-    return [
-      { kind: rules[check]?.kind ?? 'service', check, ...problem, ...(unknown.length > 0 && { unknown }) },
-    ];
+    return [{ kind: kindOfCheck(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
   });
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }

@@ -1,6 +1,5 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
-import { HEALTH_CHECKS, type HealthCheck } from '@colonnade/contracts';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
 import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } from './hook-problems.ts';
@@ -68,7 +67,3 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];
-
-/** Describes every kind of problem, for the report, the alerts and the manual. */
-export const RULES: Record<string, HealthCheck> = { ...HEALTH_CHECKS };
-for (const { name, needs = [], problem } of CHECKS) if (problem) RULES[name] = { ...problem, needs };

@@ -1,11 +1,10 @@
 import { listMembers } from '@colonnade/bus/judge-members';
-import { type HealthReport, LIMITS, listProblems } from '@colonnade/contracts';
+import { type HealthReport, kindOfCheck, LIMITS, listProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
 import { listBridgeKeyUses } from './judge-bridge-keys.ts';
 import { listIssuerStates } from './judge-issuers.ts';
-import { RULES } from './list.ts';
 import { describeParts } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
@@ -17,14 +16,14 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
       !permission || access.whole.has(permission) || (check === 'token' && about === tokenId),
   );
   const ends = visible.flatMap(({ check, about: name, endsAtMs }) => {
-    const kind = RULES[check]?.kind;
+    const kind = kindOfCheck(check);
     const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
     return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
   return {
     at: viewTime(Date.now()),
-    problems: listProblems(visible, RULES),
+    problems: listProblems(visible),
     ...(warnings.length > 0 && { warnings }),
     ...(fleet && { minions: fleet.counts }),
     parts: describeParts({ ...examination, findings: visible }),
