@@ -99,12 +99,15 @@ test('valid tokens that outlive the cap are listed, except the bootstrap token',
 
 test("health's problems are warnings, and so is the lack of a report", async () => {
   const problems = [{ urgency: 'now', title: 'It broke', detail: 'Fix it.', unknown: ['token'] }];
-  await using api = createServer((_, answer) => answer.end(JSON.stringify({ problems })));
+  await using api = createServer((_, answer) =>
+    answer.end(JSON.stringify({ problems, warnings: ['It is slow.'] })),
+  );
   await once(api.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
   const warning = { check: 'health', ok: true, warning: true };
   assert.deepEqual(await listHealthProblems(url, Promise.resolve({ apiToken: 'any' } as Installation)), [
     { ...warning, detail: 'now: It broke. Fix it. Until then, these checks are unknown: token.' },
+    { ...warning, detail: 'It is slow.' },
   ]);
   assert.deepEqual(await listHealthProblems(url, Promise.reject(new Error('no sign-in'))), [
     { ...warning, detail: 'unknown, because pillar-api gave no report: no sign-in' },

@@ -7,8 +7,11 @@ import type { Session } from '../session.ts';
 import type { ServiceProbe } from './service-probe.ts';
 import { findProblems } from './status.ts';
 
-test('without pillar-api, each problem is listed once, and a slow service is not missing', async () => {
-  const flows = [{ name: 'refreshes', about: '', drops: { count: 2, cause: 'expired' } }];
+test('without pillar-api, each problem is listed once, a slow hook is a warning, and a slow service is not missing', async () => {
+  const flows = [
+    { name: 'refreshes', about: '', drops: { count: 2, cause: 'expired' } },
+    { name: 'hook', about: '10-slow', waiting_ms: 70_000 },
+  ];
   const survey = {
     services: [],
     vitals: [{ service: 'hook-runner', host: 'a', unanswered: [], flows }],
@@ -19,10 +22,13 @@ test('without pillar-api, each problem is listed once, and a slow service is not
   const inspector = { survey: async () => survey } as unknown as Inspector;
   const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbe);
   await using home = await tempDir('status');
-  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {} } as unknown as Session;
+  const notes: string[] = [];
+  const out = { note: (text: string) => notes.push(text) };
+  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {}, out } as unknown as Session;
   const problems = await findProblems(session, inspector, { needed: [], probe }, 1000);
   const titles = problems.map(({ title }) => title);
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
+  assert.match(String(notes), /^warning: Events held up by the hook 10-slow/u);
   assert.ok(titles.includes('pillar-api does not answer'));
   assert.ok(!titles.includes('hook-runner does not answer'));
 });

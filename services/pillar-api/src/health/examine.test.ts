@@ -99,6 +99,20 @@ test('a failed read of a stream hides no other problem', async () => {
   assert.match(metrics, /^colonnade_health_problem\{check="disk"/mu);
 });
 
+test('streams are not reported as missing while NATS may be electing a leader', async () => {
+  const { parts } = await examine({ survey: { storageFault: 'no leader' } });
+  assert.deepEqual(parts?.find(({ name }) => name === 'nats')?.problems, ['A NATS stream is not responding']);
+});
+
+test("another user's token is hidden from a caller who may not read tokens", async () => {
+  const listTokens = async () => [
+    { id: 'theirs', name: 'ci', createdAtMs: 0, expiresAtMs: Date.now() + 3_600_000 },
+  ];
+  const { titlesOf, ends, metrics } = await examine({ store: { listTokens } });
+  assert.deepEqual([titlesOf('token'), ends], [[], []]);
+  assert.match(metrics, /^colonnade_health_problem\{check="token",about="theirs"/mu);
+});
+
 test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
   const bug = () => Promise.reject(new TypeError('quotes a secret'));
   const { titlesOf, problems, warnings, metrics } = await examine({
