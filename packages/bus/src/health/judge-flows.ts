@@ -1,15 +1,18 @@
 import {
   AUDIT_STREAM,
+  demote,
   type Finding,
   FLOWS,
   type FlowDefinition,
   type FlowRule,
   type FlowState,
   HEALTH_CHECKS,
+  type PartName,
   quantity,
   type Vitals,
 } from '@colonnade/contracts';
 import type { ConsumerLag, StreamFill } from '../inspect.ts';
+import { blameReader } from './judge-streams.ts';
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
 type SeenFlow = FlowState & { service?: string; host?: string };
@@ -70,8 +73,10 @@ function judgeWaiting(about: string, group: readonly SeenFlow[]): Finding[] {
   const minutes = Math.floor(Math.max(...waiting.map(({ waiting_ms = 0 }) => waiting_ms)) / 60_000);
   const age = minutes < 120 ? quantity(minutes, 'minute') : quantity(Math.floor(minutes / 60), 'hour');
   const findings = report('waiting', about, waiting, ` have waited for ${age}`, lastErrorOf(waiting));
-  // A reader's backlog has its own alert.
   const [first] = waiting;
+  // A slow hook may still succeed. It becomes a problem once it is killed, or its reader falls behind.
+  if (first?.name === 'hook') return findings.map(demote);
+  // A reader's backlog has its own alert.
   return findings.map((one) =>
     first?.name === 'reader' ? { ...one, check: 'reader', about: first.about } : one,
   );
@@ -108,7 +113,14 @@ function report(
     title: named(what) + outcome,
     detail: [why, where, named(advice), remedy].filter(Boolean).join(' '),
   } as const;
-  return [{ check: rule, about, problem }];
+  return [{ check: rule, part: blame(first), about, problem }];
+}
+
+function blame({ name, about, service }: SeenFlow): PartName | undefined {
+  if (name === 'reader') return blameReader(about);
+  if (name === 'audit_backend') return blameReader(`${AUDIT_STREAM}/${about}`);
+  const { part, what } = definitionOf(name);
+  return part ?? (what.includes('@') ? undefined : (service as PartName));
 }
 
 function lastErrorOf(seen: readonly SeenFlow[]): string {

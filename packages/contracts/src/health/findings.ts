@@ -1,9 +1,15 @@
 import type { HealthProblem } from '../http/overview.ts';
+import type { Permission } from '../http/roles.ts';
 import { EVIDENCE, type Evidence, HEALTH_CHECKS, type HealthCheck, type HealthCheckName } from './checks.ts';
+import type { PartName } from './parts.ts';
 
 /** The result of one check on one subject. Both the report and the metrics are built from findings. */
-export type Finding = {
-  check: HealthCheckName;
+export type Finding<Name = HealthCheckName> = {
+  check: Name;
+  /** The component that it concerns, if there is only one. */
+  part?: PartName | undefined;
+  /** Only callers with this permission see it. */
+  permission?: Permission;
   /** The subject's name, which becomes the `about` label in metrics. */
   about: string;
   /** The fraction of its space in use, from 0 to 1. */
@@ -11,9 +17,13 @@ export type Finding = {
   /** The expiration time, in epoch milliseconds. */
   endsAtMs?: number;
   problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
+  /** Something worth knowing while all work succeeds. It stays out of `problems`, which scripts expect to be empty. */
+  warning?: string;
+  /** The warning was released as a problem, so alerts still read its series of `health_problem`. */
+  wasProblem?: boolean;
   /** The evidence that is missing because of this problem. */
   lacks?: readonly Evidence[];
-  /** A check that says the same in more detail. The finding is left out while that check reports a problem. */
+  /** A check that says the same in more detail. While that check reports a problem, only the metrics show this one. */
   repeats?: HealthCheckName;
 };
 
@@ -35,25 +45,34 @@ export function unanswering(
  */
 export function unknownState(about: string, detail: string, lacks: readonly Evidence[] = []): Finding {
   const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
-  return { check: 'unknown', about, problem, lacks };
+  return { check: 'unknown', part: undefined, about, problem, lacks };
+}
+
+/** Turns a released problem into a warning. */
+export function demote({ problem, ...finding }: Finding): Finding {
+  return problem ? { ...finding, warning: describeProblem(problem), wasProblem: true } : finding;
 }
 
 /** Adds a finding for each piece of missing evidence that no problem accounts for yet. */
-export function withUnknowns(findings: readonly Finding[], missing: readonly Evidence[]): Finding[] {
+export function withUnknowns(findings: Finding<string>[], missing: readonly Evidence[]): Finding<string>[] {
   const explained = new Set(findings.flatMap(({ problem, lacks = [] }) => (problem ? lacks : [])));
   const advice = 'If this continues for more than a few seconds, run "colonnade status".';
   const unexplained = missing.filter((one) => !explained.has(one));
   return [...findings, ...unexplained.map((one) => unknownState(EVIDENCE[one], advice, [one]))];
 }
 
+/** A check that only warns is not in the table. */
+export const kindOfCheck = (check: string): HealthCheck['kind'] =>
+  HEALTH_CHECKS[check as HealthCheckName]?.kind ?? 'service';
+
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
-export function listProblems(findings: readonly Finding[]): HealthProblem[] {
+export function listProblems(findings: readonly Finding<string>[]): HealthProblem[] {
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
     const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
       .filter(([, { needs }]) => needs.some((one) => lacks.includes(one)))
       .map(([name]) => name);
-    return [{ kind: HEALTH_CHECKS[check].kind, check, ...problem, ...(unknown.length > 0 && { unknown }) }];
+    return [{ kind: kindOfCheck(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
   });
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }
