@@ -86,6 +86,15 @@ describe('a webhook that rejects one event', () => {
     assert.deepEqual([await send(...bad, 'a'), await send(...bad), failures], [bad, bad, []]);
   });
 
+  test('is not blocked by a first list in which every event is too large', async () => {
+    const large = ['large-1', 'large-2', 'large-3', 'large-4'];
+    const { send, delivered, failures } = connect((ids) =>
+      ids.some((id) => large.includes(id)) ? 413 : 200,
+    );
+    assert.deepEqual([await send(...large), await send('a')], [large, []]);
+    assert.deepEqual([delivered, failures], [['a'], []]);
+  });
+
   test('is not blocked if the last event of the list is bad too', async () => {
     const { send, delivered } = connect((ids) => (ids.some((id) => id.startsWith('bad')) ? 400 : 200));
     const bad = ['bad-1', 'bad-2', 'bad-3'];

@@ -36,6 +36,8 @@ const REFUSED: ReadonlySet<number> = new Set([400, 413, 422]);
 
 /** After this many rejected events in a row, an accepted empty list no longer shows that the webhook works. */
 const DOUBTED_AFTER = 2;
+/** This status is only ever about size, so an accepted empty list always shows that the event is at fault. */
+const TOO_LARGE = 413;
 
 const isRefused = (attempt: Attempt): attempt is { status: number } =>
   'status' in attempt && REFUSED.has(attempt.status);
@@ -51,8 +53,8 @@ export function createListSender(given: SendOptions): SendList {
       given.onFailure(error, attempt);
     },
   };
-  const listProbes = (item: Item, list: readonly Item[]): Item[][] => {
-    const isDoubted = !given.trustsEmptyList && refusedInARow >= DOUBTED_AFTER;
+  const listProbes = (item: Item, list: readonly Item[], status: number): Item[][] => {
+    const isDoubted = status !== TOO_LARGE && !given.trustsEmptyList && refusedInARow >= DOUBTED_AFTER;
     const others = isDoubted || lastDelivered === undefined ? list.filter((one) => one !== item) : [];
     // Try a different event after each failure, because this one may be bad too.
     const other = others.at(-1 - (failures % Math.max(others.length, 1)));
@@ -68,7 +70,7 @@ export function createListSender(given: SendOptions): SendList {
     const attempt = () =>
       only === undefined
         ? postOnce(items, options, signal)
-        : postAlone(only, listProbes(only, list), options, signal);
+        : postAlone(only, (status) => listProbes(only, list, status), options, signal);
     const status = await retryUntilAnswered(attempt, options, signal);
     if (!REFUSED.has(status)) {
       lastDelivered = items.at(-1);
@@ -97,17 +99,18 @@ export function createListSender(given: SendOptions): SendList {
 
 /**
  * Posts one event, and accepts its rejection only if the webhook takes something else and then rejects it again.
- * @param probes the lists to try. A strict webhook may reject an empty one, and an event in one may arrive twice
+ * @param listProbes returns the lists to try after a rejection. A strict webhook may reject an empty one,
+ * and an event in one may arrive twice
  */
 async function postAlone(
   item: Item,
-  probes: readonly Item[][],
+  listProbes: (status: number) => readonly Item[][],
   options: SendOptions,
   signal: AbortSignal,
 ): Promise<Attempt> {
   const first = await postOnce([item], options, signal);
   if (!isRefused(first)) return first;
-  for (const probe of probes) {
+  for (const probe of listProbes(first.status)) {
     const probed = await postOnce(probe, options, signal);
     if ('status' in probed && !isRefused(probed)) return await postOnce([item], options, signal);
   }
