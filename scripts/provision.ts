@@ -3,7 +3,12 @@ import { createHash, randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { connectBus, type StreamChange, type StreamSettings } from '../packages/bus/src/index.ts';
-import { ColonnadeError, mergerAclRules, ROOT_KEY_RULE } from '../packages/contracts/src/index.ts';
+import {
+  allBusRights,
+  ColonnadeError,
+  mergerAclRules,
+  ROOT_KEY_RULE,
+} from '../packages/contracts/src/index.ts';
 import { findIssuerFault, proveKey, publicKeyOf } from '../packages/identity/src/index.ts';
 import {
   filePath,
@@ -22,6 +27,7 @@ const usage = `node lib/provision.cjs COMMAND
 
   streams              creates or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
+                       NATS_CERT_FILE and NATS_KEY_FILE (if NATS requires a client certificate),
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
                        SHARED_FILES_MAX_MIB (adds the stream for files shared between minions; can only grow),
                        AUDIT_WEBHOOK (true if audit-sink has a webhook; new: false),
@@ -32,6 +38,7 @@ const usage = `node lib/provision.cjs COMMAND
     --audit-max-mib N    shrinks AUDIT
     --drop-webhook       removes the webhook's consumer; its undelivered records are logged as a gap
     --dry-run            prints the changes without making them
+  nats-permissions     prints the permissions of each NATS user as JSON, for an account that you manage
   mongo-roles DATABASE prints the minimal privileges for pillar-api and pillar-merger, as createRole commands
   admin-token          prints a new API token for BOOTSTRAP_TOKEN_FILE, which pillar-api and crypto-kms both read
   root-public-key      prints root_public_key for SIGN_IN_FILE, from the root key on standard input
@@ -87,8 +94,10 @@ const REMOVING = {
 async function makeStreams(): Promise<void> {
   const settings = {
     url: setting('NATS_URL', plainText, { help: 'nats:// or tls:// address' }),
-    nkeySeed: secretSetting('NATS_NKEY_SEED', { help: 'nkey seed of the provisioner user' }),
+    nkeySeed: secretSetting('NATS_NKEY_SEED', { help: 'nkey seed or .creds file of the provisioner user' }),
     caFile: optionalSetting('NATS_CA_FILE', filePath, { help: 'CA of the NATS servers' }),
+    certFile: optionalSetting('NATS_CERT_FILE', filePath, { help: 'client certificate' }),
+    keyFile: optionalSetting('NATS_KEY_FILE', filePath, { help: 'key of the client certificate' }),
     eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of EVENTS' }),
     auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of AUDIT' }),
     filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), {
@@ -109,7 +118,9 @@ async function makeStreams(): Promise<void> {
     nkeySeed: config.nkeySeed.reveal(),
     name: 'provision',
     caFile: config.caFile,
-    logger: { info: say, warn: say, error: say },
+    certFile: config.certFile,
+    keyFile: config.keyFile,
+    logger: { info: say, warn: (fields, message) => say(fields, `warning: ${message}`), error: say },
   });
   const plan = await bus.planStreams({
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
@@ -148,6 +159,14 @@ function missingOptions(changes: readonly StreamChange[]): readonly string[] {
     .map(([, { env, option }]) =>
       option === 'drop-webhook' ? `--${option}` : `--${option} ${process.env[env]}`,
     );
+}
+
+function printNatsPermissions(): void {
+  const users = [...allBusRights()].map(([user, { publish, subscribe }]) => [
+    user,
+    { publish: { allow: publish }, subscribe: { allow: subscribe } },
+  ]);
+  process.stdout.write(`${JSON.stringify(Object.fromEntries(users), undefined, 2)}\n`);
 }
 
 function redisPassword(): string {
@@ -219,6 +238,7 @@ async function printMongoRoles(): Promise<void> {
 
 const commands: Readonly<Record<string, () => Promise<void> | void>> = {
   streams: makeStreams,
+  'nats-permissions': printNatsPermissions,
   'mongo-roles': printMongoRoles,
   'admin-token': printAdminToken,
   'root-public-key': printRootPublicKey,

@@ -106,7 +106,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
     events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],
-      'read events of services as hook-runner',
+      ...['read events of services as hook-runner', 'see EVENTS_EXTERNAL'],
       ...['see HOOK_HISTORY', 'read the history of hooks'],
       ...['read EVENTS for generations', 'let EVENTS go for generations'],
     ],

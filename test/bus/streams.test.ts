@@ -162,7 +162,7 @@ describe('the streams', () => {
   test('a server timeout is not mistaken for a missing stream or consumer', async () => {
     for (const what of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
       const { connection, asked } = await failingAt(what, 'no answer within the time');
-      await assert.rejects(planStreams(connection, SIZES), /no answer/u);
+      await assert.rejects(planStreams(connection, SIZES, console), /no answer/u);
       assert.match(asked.at(-1) ?? '', what);
     }
   });
@@ -170,7 +170,11 @@ describe('the streams', () => {
   test('insufficient storage is a configuration error, but a temporary lack of resources is not', async () => {
     const grow = async (answer: string) => {
       const { connection } = await failingAt(/STREAM\.UPDATE/u, answer);
-      const plan = await planStreams(connection, { ...SIZES, maxEventsBytes: 2 * SIZES.maxEventsBytes });
+      const plan = await planStreams(
+        connection,
+        { ...SIZES, maxEventsBytes: 2 * SIZES.maxEventsBytes },
+        console,
+      );
       await plan.apply();
     };
     await assert.rejects(grow('insufficient storage resources available'), { code: 'misconfigured' });

@@ -8,26 +8,30 @@ export type BusConfig = {
   natsUrl: string;
   natsNkeySeed: { reveal(): string };
   natsCaFile: string | undefined;
+  natsCertFile?: string | undefined;
+  natsKeyFile?: string | undefined;
   hostName?: string | undefined;
 };
 
 /**
  * Connects a service as its own NATS user. If the connection closes permanently, the process exits with code 1 so that
  * its supervisor restarts it.
- * @throws ColonnadeError `bus_unavailable`
+ * @throws ColonnadeError `bus_unavailable`, `misconfigured`
  */
-export function connectService(
+export async function connectService(
   user: BusUser,
   config: BusConfig,
   logger: BusLogger,
   flows?: Flows,
 ): Promise<Bus> {
-  return connectBus({
+  const bus = await connectBus({
     servers: config.natsUrl,
     user,
     nkeySeed: config.natsNkeySeed.reveal(),
     name: user,
     caFile: config.natsCaFile,
+    certFile: config.natsCertFile,
+    keyFile: config.natsKeyFile,
     hostName: config.hostName,
     logger,
     flows,
@@ -36,4 +40,11 @@ export function connectService(
       throw error;
     },
   });
+  try {
+    await bus.checkRequirements();
+    return bus;
+  } catch (thrown) {
+    await bus[Symbol.asyncDispose]();
+    throw thrown;
+  }
 }

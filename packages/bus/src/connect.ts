@@ -1,7 +1,8 @@
 import { hostname } from 'node:os';
 import { type BusUser, ColonnadeError, inboxPrefix } from '@colonnade/contracts';
 import type { Flows } from '@colonnade/service-kit/flow';
-import { connect, errors, type NatsConnection } from '@nats-io/transport-node';
+import { checkKeyPair } from '@colonnade/service-kit/watch-files';
+import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
 import { PINGS } from './pings.ts';
@@ -12,12 +13,15 @@ export type BusOptions = {
   /** A comma-separated list of `nats://host:port` addresses. Remote hosts require TLS. */
   servers: string;
   user: BusUser;
-  /** Seed of the user's nkey, `SU…`. */
+  /** Seed of the user's nkey, `SU…`, or the contents of a `.creds` file. */
   nkeySeed: string;
   /** Shown in the server's connection list. */
   name: string;
   /** A PEM file with the servers' CA, reread on every connection. Defaults to the system's trusted CAs. */
   caFile?: string | undefined;
+  /** A client certificate and its key, as PEM files that are reread on every connection. */
+  certFile?: string | undefined;
+  keyFile?: string | undefined;
   /** The host name to report in the vitals. Defaults to the system's host name. */
   hostName?: string | undefined;
   /** The connection timeout for each server. */
@@ -37,21 +41,29 @@ const CLUSTER_LIMIT_MS = 5000;
  * reconnecting would lose the messages in flight.
  */
 const LOCAL_PING_MS = 10_000;
+/** With credentials of about this length, a login exceeds the default `max_control_line` of 4096 bytes. */
+const LONG_CREDENTIALS = 3800;
 
 /**
  * Opens a connection that reconnects indefinitely and uses the user's own inbox prefix.
- * @throws ColonnadeError `bus_unavailable` if no trusted server accepts the key, `misconfigured` if the seed is invalid
+ * @throws ColonnadeError `bus_unavailable` if no trusted server accepts the key, `misconfigured` if the seed or the
+ * client certificate is invalid
  */
 export async function openConnection(options: BusOptions): Promise<NatsConnection> {
   const servers = options.servers.split(',').map((s) => s.trim());
   const { limitMs: timeout = servers.length > 1 ? CLUSTER_LIMIT_MS : LIMIT_MS } = options;
   const isLocal = servers.length === 1 && servers.every(isOnThisHost);
   const authenticator = authenticateWith(options.nkeySeed);
+  const tls = tlsOf(servers, options);
+  let hasSentLogin = false;
   try {
     return await connect({
       servers: orderServers(servers, options.hostName ?? hostname()),
       noRandomize: true,
-      authenticator,
+      authenticator(nonce) {
+        hasSentLogin = true;
+        return authenticator(nonce);
+      },
       timeout,
       name: options.name,
       inboxPrefix: inboxPrefix(options.user),
@@ -66,10 +78,13 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ignoreClusterUpdates: false,
       // Skip the two stack traces that the client captures for each request, because our errors have their own.
       noAsyncTraces: true,
-      ...tlsOf(servers, options),
+      ...tls,
     });
   } catch (thrown) {
-    throw new ColonnadeError('bus_unavailable', describeConnectError(thrown, options, timeout), {
+    const hints =
+      thrown instanceof errors.TimeoutError ? explainSilence(options, hasSentLogin && 'tls' in tls) : [];
+    const message = [describeConnectError(thrown, options, timeout), ...hints].join('. ');
+    throw new ColonnadeError('bus_unavailable', message, {
       cause: thrown,
     });
   }
@@ -79,6 +94,8 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
 function describeConnectError(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
+  if (/alert (?:certificate|bad certificate|unknown ca)/u.test(message))
+    return `NATS at ${servers} requires a valid client certificate from a CA that it trusts: check ${certificateSettings(user)}`;
   const isRefused =
     thrown instanceof errors.AuthorizationError || thrown instanceof errors.UserAuthenticationExpiredError;
   return isRefused
@@ -86,10 +103,36 @@ function describeConnectError(thrown: unknown, { servers, user }: BusOptions, li
     : `NATS at ${servers} cannot be reached: ${message}`;
 }
 
+/** Lists the likely causes of a timeout. If the server hangs up during the login, the client discards its reason. */
+function explainSilence({ user, nkeySeed }: BusOptions, isAfterTlsHandshake: boolean): string[] {
+  const certificate = `If it requires a client certificate, check ${certificateSettings(user)}`;
+  const length = `The JWT of ${user} may be too long for it: set max_control_line to 16384 on every server`;
+  return [
+    ...(isAfterTlsHandshake ? [certificate] : []),
+    ...(nkeySeed.length >= LONG_CREDENTIALS ? [length] : []),
+  ];
+}
+
 /** These options reject a server without TLS, so that an attacker cannot downgrade the connection. */
-function tlsOf(servers: readonly string[], { caFile, logger }: BusOptions) {
-  if (caFile === undefined && servers.every(isOnThisHost)) return {};
-  return { tls: withIdentityCheck(caFile === undefined ? {} : { caFile }, logger) };
+function tlsOf(servers: readonly string[], options: BusOptions) {
+  const { caFile, logger } = options;
+  const certificate = clientCertificateOf(options);
+  if (caFile === undefined && certificate === undefined && servers.every(isOnThisHost)) return {};
+  return { tls: withIdentityCheck({ ...(caFile !== undefined && { caFile }), ...certificate }, logger) };
+}
+
+/** @throws ColonnadeError `misconfigured` */
+function clientCertificateOf({ certFile, keyFile, user }: BusOptions): TlsOptions | undefined {
+  if (certFile === undefined && keyFile === undefined) return undefined;
+  if (certFile === undefined || keyFile === undefined)
+    throw new ColonnadeError('misconfigured', `set both ${certificateSettings(user)}, or neither`);
+  checkKeyPair(certFile, keyFile);
+  return { certFile, keyFile };
+}
+
+function certificateSettings(user: BusUser): string {
+  const prefix = user === 'operator' ? 'COLONNADE_NATS' : 'NATS';
+  return `${prefix}_CERT_FILE and ${prefix}_KEY_FILE`;
 }
 
 function isOnThisHost(server: string): boolean {

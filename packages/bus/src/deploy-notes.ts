@@ -1,10 +1,12 @@
 // Facts that only `colonnade deploy` knows are stored in a stream's metadata, where pillar-api can read them from any
 // host.
+
 import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, int, type Vitals, zVitals } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { z } from 'zod';
 import { undefinedIfNotFound } from './not-found.ts';
+import { requireOwnStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
 const BACKUP = 'colonnade.last-backup';
@@ -49,7 +51,7 @@ export async function writeDeployNotes(
   { backupAt, certificates, placement, minimums, servers }: DeployNotes,
 ): Promise<void> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
-  const { metadata = {} } = (await streams.info(AUDIT_ANCHOR_STREAM)).config;
+  const { metadata = {} } = requireOwnStream(await streams.info(AUDIT_ANCHOR_STREAM)).config;
   const moments = [metadata[BACKUP], backupAt].filter((moment) => moment !== undefined && moment !== NEVER);
   const notes = {
     [BACKUP]: moments.sort().at(-1) ?? NEVER,

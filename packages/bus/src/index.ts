@@ -20,6 +20,7 @@ export {
   type StreamFill,
 } from './inspect.ts';
 export type { BusLogger } from './logger.ts';
+export { isOverMaxPayload } from './max-payload.ts';
 export {
   type NatsConfigOptions,
   publicKeysText,
@@ -34,6 +35,7 @@ export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
 export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
+export { judgeVersion } from './requirements/server.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
 export { withIdentityCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';

@@ -24,6 +24,7 @@ import { type BusOptions, openConnection } from './connect.ts';
 import { findUnreachable } from './copies.ts';
 import { findServerNames, readDeployNotes } from './deploy-notes.ts';
 import { isNotFound } from './not-found.ts';
+import { isOwnStream, requireOwnStream } from './ownership.ts';
 import { request } from './request.ts';
 import { createAnswerKeys } from './sealed-answer.ts';
 import { findUnstored } from './unanswered.ts';
@@ -247,7 +248,9 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const asked = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
-  const infos = (await Promise.all(asked)).filter((info) => info !== undefined);
+  const infos = (await Promise.all(asked)).flatMap((info) =>
+    info && isOwnStream(info.config) ? [info] : [],
+  );
   const servers = findServerNames(infos);
   return infos.map((info) => {
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
@@ -326,7 +329,7 @@ async function* readStream(connection: NatsConnection, stream: string): AsyncGen
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const info = await manager.streams.info(stream).catch(ignoreNotFound(stream));
   if (info === undefined) return;
-  const { first_seq: first, last_seq: last } = info.state;
+  const { first_seq: first, last_seq: last } = requireOwnStream(info).state;
   for (let from = Math.max(first, 1); from <= last; from += READ_AT_ONCE) {
     const until = Math.min(last, from + READ_AT_ONCE - 1);
     const seqs = Array.from({ length: until - from + 1 }, (_, i) => from + i);

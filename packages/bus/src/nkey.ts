@@ -46,14 +46,31 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
   );
 }
 
-/** Signs the server's nonce; the seed never leaves the process. @throws ColonnadeError `misconfigured` */
-export function authenticateWith(seed: string): Authenticator {
-  // A variable from a Kubernetes Secret keeps its file's trailing newline.
-  const { privateKey, publicKey } = openUserSeed(seed.trim());
+/**
+ * Signs the server's nonce; the seed never leaves the process.
+ * @param credentials a seed, or the contents of a `.creds` file
+ * @throws ColonnadeError `misconfigured`
+ */
+export function authenticateWith(credentials: string): Authenticator {
+  const { seed, jwt } = readCredentials(credentials);
+  const { privateKey, publicKey } = openUserSeed(seed);
   return (nonce) => ({
+    ...(jwt !== undefined && { jwt }),
     nkey: publicKey,
     sig: nonce ? sign(null, Buffer.from(nonce), privateKey).toString('base64') : '',
   });
+}
+
+function readCredentials(text: string): { seed: string; jwt?: string } {
+  // A variable from a Kubernetes Secret keeps its file's trailing newline.
+  if (!/BEGIN NATS USER JWT|^\s*eyJ/u.test(text)) return { seed: text.trim() };
+  const jwt = /BEGIN NATS USER JWT-+\s+(\w[\w.=-]+)/u.exec(text)?.[1];
+  const seed = /BEGIN USER NKEY SEED-+\s+(SU[A-Z2-7]{56})/u.exec(text)?.[1];
+  if (jwt !== undefined && seed !== undefined) return { seed, jwt };
+  throw new ColonnadeError(
+    'misconfigured',
+    "the NATS credentials are incomplete: use the whole .creds file, with both the user's JWT and its seed",
+  );
 }
 
 export function publicKeysOf(nkeys: Readonly<Record<BusUser, UserNkey>>): Record<BusUser, string> {

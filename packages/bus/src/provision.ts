@@ -3,7 +3,6 @@ import {
   AUDIT_STREAM,
   auditCopyConsumer,
   CONSUMERS,
-  ColonnadeError,
   type ConsumerDefinition,
   POSSIBLE_STREAMS,
   quantity,
@@ -16,9 +15,13 @@ import {
   type StreamConfig,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import type { BusLogger } from './logger.ts';
 import { undefinedIfNotFound } from './not-found.ts';
+import { isOwnStream } from './ownership.ts';
 import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
+import { checkForProvisioning, checkServer, explainNoJetStream } from './requirements/check.ts';
+import { explainLimit } from './requirements/limits.ts';
 import {
   type PresentStreams,
   type StreamSettings,
@@ -65,19 +68,25 @@ const REMOVE_AUDIT_COPY: Step = {
  *
  * AUDIT uses interest retention, which drops a message once every consumer has acknowledged it. Without consumers it
  * would drop messages immediately, so that policy is only set after they exist.
- * @throws the server's error
+ * @throws ColonnadeError `misconfigured` if another application's stream or a limit is in the way; the server's error
  */
 export async function planStreams(
   connection: NatsConnection,
   settings: StreamSettings,
+  logger: BusLogger,
 ): Promise<ProvisioningPlan> {
+  await checkServer(connection, logger);
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const present = await readStreams(manager);
+  const { present, foreign } = await readStreams(manager).catch(explainNoJetStream);
   const streams = wantedStreams(settings, present, supportsBatches(connection));
   const steps = streams.map((wanted) => stepForStream(wanted, present));
+  const consumers: ConsumerDefinition[] = [];
+  const newConsumers: ConsumerDefinition[] = [];
   for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
     const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;
     const isWanted = !consumer.optional || (settings.auditWebhook ?? there !== undefined);
+    if (isWanted) consumers.push(consumer);
+    if (isWanted && there === undefined) newConsumers.push(consumer);
     if (isWanted) steps.push(stepForConsumer(consumer, there));
     else if (there !== undefined) steps.push(stepForRemoval(connection, consumer, there));
   }
@@ -86,43 +95,30 @@ export async function planStreams(
   if (settings.auditCopy === false && present.has(AUDIT_STREAM) && (await infoOf(manager, auditCopyConsumer)))
     steps.push(REMOVE_AUDIT_COPY);
   steps.push(stepForInterest(present.get(AUDIT_STREAM)));
+  const changes = steps.flatMap((step) => step.changes);
+  const demand = { streams, consumers, present, newConsumers, foreign };
+  if (changes.length > 0) await checkForProvisioning(connection, demand, logger);
   return {
-    changes: steps.flatMap(({ changes }) => changes),
+    changes,
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
-        await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch(
-          explainSpace(streams),
+        await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
+          Promise.reject(explainLimit(cause, demand)),
         );
     },
   };
 }
 
-/**
- * Adds the required space and the relevant settings to an out-of-space error, because the server's message gives
- * neither.
- */
-function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never {
-  return (cause) => {
-    // A cluster reports "insufficient resources" while a stream gains copies. That is temporary, not a
-    // misconfiguration.
-    if (!/insufficient storage/u.test(cause.message)) throw cause;
-    const mib = Math.ceil(streams.reduce((sum, { max_bytes = 0 }) => sum + max_bytes, 0) / 1024 ** 2);
-    const fix = 'raise max_file_store in its configuration, or lower AUDIT_MAX_MIB or EVENTS_MAX_MIB';
-    throw new ColonnadeError(
-      'misconfigured',
-      `the streams need ${mib} MiB on each NATS server: ${fix} (${cause.message})`,
-      { cause },
-    );
-  };
-}
-
-async function readStreams(manager: JetStreamManager): Promise<PresentStreams> {
+async function readStreams(
+  manager: JetStreamManager,
+): Promise<Record<'present' | 'foreign', PresentStreams>> {
   const present = new Map<string, StreamConfig>();
+  const foreign = new Map<string, StreamConfig>();
   for (const name of POSSIBLE_STREAMS) {
     const info = await retryWhileLeaderless(() => manager.streams.info(name)).catch(undefinedIfNotFound);
-    if (info !== undefined) present.set(name, info.config);
+    if (info !== undefined) (isOwnStream(info.config) ? present : foreign).set(name, info.config);
   }
-  return present;
+  return { present, foreign };
 }
 
 function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {

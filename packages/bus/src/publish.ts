@@ -1,6 +1,7 @@
 import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
-import type { MsgHdrs } from '@nats-io/transport-node';
+import type { MsgHdrs, NatsConnection } from '@nats-io/transport-node';
+import { explainMaxPayload } from './max-payload.ts';
 import { type Answered, publishUntilAnswered } from './publish-until-answered.ts';
 import { tracedHeaders } from './traced-headers.ts';
 import { fromNatsError } from './wire-error.ts';
@@ -24,6 +25,7 @@ export type DurableMessage = {
  * @throws ColonnadeError `bus_unavailable` (possibly not stored), `too_large`, `duplicate` (the ID was used before)
  */
 export async function publishDurable(
+  connection: NatsConnection,
   stream: JetStreamClient,
   message: DurableMessage,
   call: Call,
@@ -36,7 +38,13 @@ export async function publishDurable(
   }
   const head = tracedHeaders();
   for (const [name, value] of Object.entries(message.headers ?? {})) head.set(name, value);
-  const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call));
+  const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call)).catch(
+    (thrown) => {
+      throw (
+        explainMaxPayload(connection, thrown, `a message to ${message.subject}`, 'bus_unavailable') ?? thrown
+      );
+    },
+  );
   if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
     throw new ColonnadeError(
       'duplicate',

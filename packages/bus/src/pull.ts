@@ -8,6 +8,7 @@ import {
 import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
+import { createOwnerCheck } from './ownership.ts';
 import { createPullWait, type PullResult, type PullWait } from './pull-wait.ts';
 import { fromNatsError } from './wire-error.ts';
 
@@ -45,7 +46,7 @@ export type PullOptions = {
 export type PullReader = AsyncDisposable & {
   /**
    * Returns messages in delivery order, or an empty list on timeout.
-   * @throws ColonnadeError `bus_unavailable`
+   * @throws ColonnadeError `bus_unavailable`, or `misconfigured` if the stream belongs to another application
    */
   pull(options: PullOptions, signal: AbortSignal): Promise<Delivery[]>;
   /** Sends the server the same answer for each message, and releases them. */
@@ -78,6 +79,7 @@ type Held = Delivery & { readonly reply: string };
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
   const held = new Set<Held>();
   const requests = openRequests(connection, consumer, held);
+  const checkOwner = createOwnerCheck(connection, consumer.stream);
   // No `logFailure`: publishing fails only on a closed connection, which the next pull reports.
   const heartbeat = startJob({
     everyMs: consumer.ackWaitMs / 3,
@@ -92,6 +94,7 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
   return {
     async pull(options, signal) {
       if (connection.isClosed()) throw new ColonnadeError('bus_unavailable', 'the bus is closed');
+      if (!signal.aborted) await checkOwner();
       return pullBatch(requests, options, signal);
     },
     release,

@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { type MsgHdrs, millis, type NatsConnection } from '@nats-io/transport-node';
+import { requireOwnStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
 export type StoredMessage = {
@@ -72,11 +73,11 @@ export async function readStream(
   );
 }
 
-/** @throws ColonnadeError `unavailable`, `bus_unavailable` */
+/** @throws ColonnadeError `unavailable`, `bus_unavailable`, `misconfigured` */
 export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamSize> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const info = await manager.streams.info(stream);
+    const info = requireOwnStream(await manager.streams.info(stream));
     return { ...endsOf(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
   } catch (thrown) {
     throw fromNatsError(thrown, stream);

@@ -46,6 +46,7 @@ async function storeGap(connection: NatsConnection, created: string, gap: Waitin
   const time = new Date().toISOString().replace('Z', '000Z');
   const event = gapEvent({ backend: 'webhook', reason: 'reader_removed', ...gap }, created, time);
   await publishDurable(
+    connection,
     jetstream(connection),
     {
       subject: auditSubject('provisioner'),

@@ -1,6 +1,7 @@
 import { ColonnadeError, SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '@colonnade/contracts';
 import { JetStreamApiCodes, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import { explainMaxPayload } from './max-payload.ts';
 
 /**
  * The stream of shared files, with one message per key. Reads go to the leader, so they see every earlier write. Each
@@ -36,7 +37,12 @@ export function openSharedFiles(connection: NatsConnection): SharedFilesStream {
         .publish(subjectOf(key), data, { ttl, expect })
         .then(
           () => true,
-          (thrown) => (RACED.includes(thrown.code) ? false : refuse(thrown)),
+          (thrown) => {
+            if (RACED.includes(thrown.code)) return false;
+            throw (
+              explainMaxPayload(connection, thrown, 'a part of the file', 'bus_unavailable') ?? refuse(thrown)
+            );
+          },
         );
     },
     async list(key) {

@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import { requireOwnStream } from './ownership.ts';
 import { endsOf, type StreamSize } from './read-stream.ts';
 import { fromNatsError, isNotPermitted } from './wire-error.ts';
 
@@ -9,11 +10,11 @@ export type StreamSpace = StreamSize & { subjects: Record<string, number> };
 
 const WAIT_MS = 3000;
 
-/** @throws ColonnadeError `unavailable`, `bus_unavailable` */
+/** @throws ColonnadeError `unavailable`, `bus_unavailable`, `misconfigured` */
 export async function readStreamSpace(connection: NatsConnection, stream: string): Promise<StreamSpace> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const info = await manager.streams.info(stream, { subjects_filter: '>' });
+    const info = requireOwnStream(await manager.streams.info(stream, { subjects_filter: '>' }));
     const { bytes, subjects = {} } = info.state;
     return { ...endsOf(info), bytes, maxBytes: info.config.max_bytes, subjects };
   } catch (thrown) {
@@ -33,6 +34,7 @@ export async function trimStream(
 ): Promise<void> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
+    requireOwnStream(await manager.streams.info(stream));
     await manager.streams.purge(stream, { seq: untilSeq + 1, ...(subject && { filter: subject }) });
   } catch (thrown) {
     if (!isNotPermitted(thrown)) throw fromNatsError(thrown, stream);

@@ -94,17 +94,16 @@ export function createSession(
     withReason: (reason) =>
       createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
     async inspector(limitMs) {
-      const { url, nkeySeed, caFile } = busSettings(env, chosen);
+      const { url, ...credentials } = busSettings(env, chosen);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);
       // Import lazily, because most commands don't need a NATS client.
       const { connectInspector } = await import('@colonnade/bus');
       return await connectInspector({
         servers: url,
-        nkeySeed,
+        ...credentials,
         name: 'colonnade',
         logger: { info: () => {}, warn, error: () => {} },
         ...(limitMs && { limitMs }),
-        caFile,
       });
     },
   };

@@ -255,3 +255,6 @@ export const LIMITS = {
   /** How long a proposal stays open. */
   proposalMs: 7 * 86_400_000,
 } as const;
+
+/** Earlier versions of nats-server can empty a copy of a stream when its leader changes. */
+export const LEAST_CLUSTER_NATS = '2.15.3';

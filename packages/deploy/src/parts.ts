@@ -59,8 +59,7 @@ export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>)
   return { ...DEFAULT_PORTS, ...Object.fromEntries(changed) };
 }
 
-/** Earlier versions can empty a copy of a stream when its leader changes. */
-export const LEAST_CLUSTER_NATS = '2.15.3';
+export { LEAST_CLUSTER_NATS } from '@colonnade/contracts';
 
 /** The program that runs each part on a host, and a container image with that program and a shell. */
 export const PROGRAMS = {

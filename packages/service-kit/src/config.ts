@@ -89,10 +89,16 @@ export function busSettings(user: string) {
       help: 'NATS servers, `nats://host:port`, separated by commas',
       default: 'nats://127.0.0.1:4222',
     }),
-    natsNkeySeed: secretSetting('NATS_NKEY_SEED', { help: `Key of the NATS user \`${user}\`` }),
+    natsNkeySeed: secretSetting('NATS_NKEY_SEED', {
+      help: `Seed or \`.creds\` file of the NATS user \`${user}\``,
+    }),
     natsCaFile: optionalSetting('NATS_CA_FILE', filePath, {
       help: 'CA certificate for the NATS servers. Setting it enables TLS',
     }),
+    natsCertFile: optionalSetting('NATS_CERT_FILE', filePath, {
+      help: 'Client certificate, for NATS servers that require one',
+    }),
+    natsKeyFile: optionalSetting('NATS_KEY_FILE', filePath, { help: 'Private key for `NATS_CERT_FILE`' }),
     hostName: optionalSetting('HOST_NAME', plainText, {
       help: "The name under which `colonnade health` lists this host. `colonnade deploy` sets it. Defaults to the system's host name",
     }),

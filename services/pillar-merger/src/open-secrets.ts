@@ -1,3 +1,4 @@
+import { isOverMaxPayload } from '@colonnade/bus';
 import {
   type Call,
   ColonnadeError,
@@ -93,6 +94,8 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
 
 /** Maps transient errors to `kms_unavailable` and all others to `kms_refused`. The message keeps the original code. */
 export function kmsError(error: ColonnadeError): ColonnadeError {
+  // The fault lies with a NATS setting, which the message names.
+  if (isOverMaxPayload(error)) return error;
   const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms could not decrypt the secrets: ${error.code}`, {
     cause: error,

@@ -5,6 +5,7 @@ import { issuerOf, type OwnAccount, userOf } from './keys.ts';
  */
 export const OUTSIDE = 'OUTSIDE';
 export const INBOX_PREFIX = 'INBOX_';
+export const EXCHANGE_PAYLOAD_BYTES = 1024 * 1024;
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
 export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
 
@@ -36,7 +37,7 @@ export function subjectsOfService(service: string) {
 export function renderExchangeAccounts(key: string): string {
   const { publish, next, info, mappedInfo, ack } = subjectsOfService('*');
   const nkey = (account: OwnAccount) => userOf(key, account).getPublicKey();
-  return `max_payload: 1048576
+  return `max_payload: ${EXCHANGE_PAYLOAD_BYTES}
 max_control_line: 16384
 accounts {
   EXCHANGE {

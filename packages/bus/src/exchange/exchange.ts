@@ -3,6 +3,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachable } from '../copies.ts';
+import { checkServer } from '../requirements/check.ts';
 import { type Standing, subscribeWhileFit } from '../subscribe-while-fit.ts';
 import {
   type Admit,
@@ -12,8 +13,17 @@ import {
   serveLogins,
   servePublications,
 } from './clients.ts';
-import { INBOX_PREFIX } from './config.ts';
-import { type InboxSettings, inboxReader, inboxWriter, placeOfInbox, prepareInbox } from './inbox.ts';
+import { EXCHANGE_PAYLOAD_BYTES, INBOX_PREFIX } from './config.ts';
+import {
+  deleteInbox,
+  type InboxSettings,
+  inboxEventSubject,
+  inboxReader,
+  inboxWriter,
+  isOwnInbox,
+  placeOfInbox,
+  prepareInbox,
+} from './inbox.ts';
 import { inboxLetters } from './inbox-letters.ts';
 import { type OwnAccount, userOf } from './keys.ts';
 import { passOnDelayedNaks } from './naks.ts';
@@ -49,6 +59,7 @@ export async function connectExchange(options: ExchangeOptions) {
   const connection = await open('EXCHANGE');
   const watch = watchConnection(connection, options);
   opening.defer(watch.expectEnd);
+  await checkServer(connection, options.logger, EXCHANGE_PAYLOAD_BYTES);
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
@@ -83,19 +94,19 @@ export async function connectExchange(options: ExchangeOptions) {
         ...inboxReader(place),
         ...inboxLetters(place, options),
         prepare: (subscription: string) => prepareInbox(place, subscription, options),
-        delete: () => manager.streams.delete(place.stream),
+        delete: () => deleteInbox(place),
       };
     },
     /** The services that have an inbox. */
     async listInboxes(): Promise<string[]> {
-      const streams = await Array.fromAsync(manager.streams.names());
+      const streams = await Array.fromAsync(manager.streams.names(inboxEventSubject('*')));
       return streams
         .filter((name) => name.startsWith(INBOX_PREFIX))
         .map((name) => name.slice(INBOX_PREFIX.length));
     },
     /** For each inbox, lists the servers that are missing a copy. Skips new inboxes, which may still be replicating. */
     async listCopies(): Promise<{ behind: string[] }[]> {
-      const inboxes = await Array.fromAsync(manager.streams.list());
+      const inboxes = (await Array.fromAsync(manager.streams.list())).filter(isOwnInbox);
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;
       return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachable(inbox) }));
     },

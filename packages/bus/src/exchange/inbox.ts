@@ -1,7 +1,8 @@
-import { LIMITS } from '@colonnade/contracts';
-import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { AckPolicy, type JetStreamManager, RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
+import { describeForeign } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
 import { INBOX_PREFIX, subjectsOfService } from './config.ts';
@@ -22,11 +23,13 @@ const ANSWER_MS = 3000;
 /** The server's error code when another process has just created the stream. */
 const NAME_IN_USE = 10058;
 
+export const inboxEventSubject = (service: string): string => `colonnade.inbox.v1.${service}.event`;
+
 /** An inbox is a single stream that holds the events, the dead letters, the fill position and the webhook's state. */
 export function placeOfInbox(connection: NatsConnection, manager: JetStreamManager, service: string) {
   const stream = `${INBOX_PREFIX}${service}`;
   const subjects = {
-    event: `colonnade.inbox.v1.${service}.event`,
+    event: inboxEventSubject(service),
     dead: `colonnade.inbox.v1.${service}.dead`,
     position: `colonnade.inbox.v1.${service}.position`,
     webhook: `colonnade.inbox.v1.${service}.webhook`,
@@ -36,13 +39,31 @@ export function placeOfInbox(connection: NatsConnection, manager: JetStreamManag
   return { connection, manager, client: manager.jetstream(), service, stream, subjects };
 }
 
+/** Whether Colonnade created a stream on the exchange. The inboxes of every release have had this subject. */
+export function isOwnInbox({ config: { name, subjects = [] } }: StreamInfo): boolean {
+  return (
+    name.startsWith(INBOX_PREFIX) && subjects.includes(inboxEventSubject(name.slice(INBOX_PREFIX.length)))
+  );
+}
+
+/** @throws ColonnadeError `conflict` if another application's stream has the inbox's name */
+async function findInbox(manager: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
+  const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
+  if (found === undefined || isOwnInbox(found)) return found;
+  throw new ColonnadeError('conflict', `on the exchange, ${describeForeign(found.config)}`);
+}
+
+export async function deleteInbox({ manager, stream }: InboxPlace): Promise<void> {
+  if (await findInbox(manager, stream)) await manager.streams.delete(stream);
+}
+
 /** Creates an inbox or updates its settings. An inbox left by an earlier subscription is deleted first. */
 export async function prepareInbox(
   { connection, manager, service, stream, subjects }: InboxPlace,
   subscription: string,
   { replicas, attemptsS }: InboxSettings,
 ): Promise<void> {
-  const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
+  const found = await findInbox(manager, stream);
   const growing = {
     subjects: Object.values(subjects),
     num_replicas: Math.max(replicas, found?.config.num_replicas ?? 1),

@@ -122,8 +122,10 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_CA_FILE: 'CA certificate (PEM) for pillar-api, if the system does not trust it',
   COLONNADE_PROFILE: 'profile to use, like `--profile`',
   COLONNADE_NATS_URL: 'NATS servers, for `status`, `audit verify`, `audit dead` and `tls`',
-  COLONNADE_NATS_NKEY_FILE: 'file (0600) with the nkey seed of the NATS user `operator`',
+  COLONNADE_NATS_NKEY_FILE: 'file (0600) with the nkey seed or the `.creds` of the NATS user `operator`',
   COLONNADE_NATS_CA_FILE: 'CA certificate for the NATS servers',
+  COLONNADE_NATS_CERT_FILE: 'client certificate, for NATS servers that require one',
+  COLONNADE_NATS_KEY_FILE: 'private key for `COLONNADE_NATS_CERT_FILE`',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, like `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, like `--expect`',
   HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` also apply',
@@ -135,7 +137,13 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
 export type Chosen = { profile: string | undefined; url: string | undefined };
 
 export type ApiSettings = { url: string; token: string; otherUrls?: string[]; caFile: string | undefined };
-export type BusSettings = { url: string; nkeySeed: string; caFile: string | undefined };
+export type BusSettings = {
+  url: string;
+  nkeySeed: string;
+  caFile: string | undefined;
+  certFile: string | undefined;
+  keyFile: string | undefined;
+};
 
 const HOW = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
 
@@ -196,7 +204,13 @@ export function busSettings(env: NodeJS.ProcessEnv, chosen: Chosen): BusSettings
   }
   const nkeySeed = readPrivate(file, 'the nkey file')?.trim();
   if (nkeySeed === undefined) throw usageError(`the nkey file ${file} does not exist`);
-  return { url, nkeySeed, caFile: variable(env, 'COLONNADE_NATS_CA_FILE') ?? profile?.nats_ca_file };
+  return {
+    url,
+    nkeySeed,
+    caFile: variable(env, 'COLONNADE_NATS_CA_FILE') ?? profile?.nats_ca_file,
+    certFile: variable(env, 'COLONNADE_NATS_CERT_FILE'),
+    keyFile: variable(env, 'COLONNADE_NATS_KEY_FILE'),
+  };
 }
 
 /**

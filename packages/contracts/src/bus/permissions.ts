@@ -217,7 +217,7 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
   // Events whose hooks keep failing become dead letters.
   'hook-runner': [
     auditSubject('hook-runner'),
-    infoOf(EVENTS_STREAM),
+    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(infoOf),
     EVENTS_DEAD_SUBJECTS,
     ...GENERATION_EVENT_TYPES.map(eventSubject),
     ...[`${HOOK_HISTORY_PREFIX}.>`, infoOf(HOOK_HISTORY_STREAM), readEntries(HOOK_HISTORY_STREAM)],
@@ -235,6 +235,8 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     ...[AUDIT_DEAD_STREAM, EVENTS_DEAD_STREAM].map(readEntries),
   ],
   provisioner: [
+    // Before its first change, the provisioner checks the account's limits and looks for streams that are in the way.
+    ...['$JS.API.INFO', '$JS.API.STREAM.NAMES'],
     ...POSSIBLE_STREAMS.flatMap((s) => [`$JS.API.STREAM.CREATE.${s}`, `$JS.API.STREAM.UPDATE.${s}`]),
     ...POSSIBLE_STREAMS.map(infoOf),
     ...POSSIBLE_CONSUMERS.flatMap(provisionerRights),

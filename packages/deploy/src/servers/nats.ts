@@ -1,11 +1,11 @@
-import { connectBus, connectInspector, exchangeUser, withIdentityCheck } from '@colonnade/bus';
+import { connectBus, connectInspector, exchangeUser, judgeVersion, withIdentityCheck } from '@colonnade/bus';
 import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
 import { PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
 import { hostsOf, type Installation, instancesOf, minimumOf, reachable } from '../installation.ts';
-import { LEAST_CLUSTER_NATS, type NatsPart, SERVICES } from '../parts.ts';
+import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
 /** A silent bus logger, for commands that report errors themselves. */
@@ -129,12 +129,9 @@ export async function checkNatsVersion(site: Installation, part: NatsPart, host:
 
 /** @returns the version @throws Error if it is too old for a cluster */
 export function judgeNatsVersion(version: string, isCluster: boolean): string {
-  const [release = '', candidate] = version.split('-');
-  const order = release.localeCompare(LEAST_CLUSTER_NATS, 'en', { numeric: true });
-  if (!isCluster || order > 0 || (order === 0 && candidate === undefined)) return version;
-  throw new Error(
-    `with ${version}, a change of leader can empty a copy of a stream: install ${LEAST_CLUSTER_NATS} or later, and restart one server at a time`,
-  );
+  const outdated = isCluster ? judgeVersion(version, true) : undefined;
+  if (outdated === undefined) return version;
+  throw new Error(outdated);
 }
 
 /** @throws Error if a stream is not acknowledging a service's messages */

@@ -1,4 +1,5 @@
 import type { Bus } from '@colonnade/bus';
+import { isOverMaxPayload } from '@colonnade/bus';
 import {
   type Call,
   ColonnadeError,
@@ -195,7 +196,8 @@ function asTooLargeToTell(
   thrown: unknown,
   { past, omit_values }: Pick<ExplainRequest, 'past' | 'omit_values'>,
 ): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large') return thrown;
+  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large' || isOverMaxPayload(thrown))
+    return thrown;
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;
   const some = 'for some of its environments with pillarenv';
   const pillar = `the explanation of this minion's pillar is over ${limit}`;

@@ -1,4 +1,5 @@
 import type { Bus } from '@colonnade/bus';
+import { isOverMaxPayload } from '@colonnade/bus';
 import {
   type Call,
   ColonnadeError,
@@ -241,7 +242,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
 
 /** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
 function asKmsError(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
+  if (!(thrown instanceof ColonnadeError) || isOverMaxPayload(thrown)) return thrown;
   switch (thrown.code) {
     case 'bus_unavailable':
     case 'unavailable':

@@ -1,0 +1,30 @@
+import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
+import { errors, type NatsConnection } from '@nats-io/transport-node';
+
+const OVER = "is over NATS's max_payload";
+
+export const raiseMaxPayload = (bytes: number): string =>
+  `set max_payload to at least ${bytes} on every server, and on the account if it has its own limit`;
+
+/**
+ * Explains an error if its cause is that the server accepts smaller messages than Colonnade sends.
+ * @param code writers to streams use `bus_unavailable`, so that they keep the message until the limit is raised
+ */
+export function explainMaxPayload(
+  { info }: NatsConnection,
+  thrown: unknown,
+  what: string,
+  code: ErrorCode,
+): ColonnadeError | undefined {
+  const isOver = [thrown, (thrown as Error | undefined)?.cause].some(
+    (one) => one instanceof errors.InvalidArgumentError && one.message.includes('max_payload'),
+  );
+  if (!isOver || info === undefined || info.max_payload >= LIMITS.natsPayloadBytes) return undefined;
+  const fix = raiseMaxPayload(LIMITS.natsPayloadBytes);
+  return new ColonnadeError(code, `${what} ${OVER} of ${info.max_payload} bytes: ${fix}`, { cause: thrown });
+}
+
+/** Recognizes an error from `explainMaxPayload` by its message, because it may come from another service. */
+export function isOverMaxPayload({ message }: ColonnadeError): boolean {
+  return message.includes(OVER);
+}

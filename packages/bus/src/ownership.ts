@@ -1,0 +1,51 @@
+// Stream names are shared by everything in a NATS account, so a name alone doesn't show whose stream it is.
+import { ColonnadeError } from '@colonnade/contracts';
+import { jetstreamManager, type StreamConfig, type StreamInfo } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { isNotFound } from './not-found.ts';
+import { subjectsOf } from './streams.ts';
+import { isNotPermitted } from './wire-error.ts';
+
+export const USE_OWN_ACCOUNT = 'give Colonnade a NATS account of its own';
+
+/**
+ * Whether Colonnade created a stream on the bus. Every release has used the same subjects and set `deny_delete`, which
+ * cannot be turned off. So a stream is still recognized after someone has added a subject to it.
+ */
+export function isOwnStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
+  const own = subjects.filter((subject) => subjectsOf(name).includes(subject));
+  return own.length > 0 && (own.length === subjects.length || deny_delete);
+}
+
+export function describeForeign({ name, subjects = [] }: StreamConfig): string {
+  const stores = subjects.length > 0 ? `it stores ${subjects.join(', ')}` : 'it copies other streams';
+  return `the stream ${name} belongs to another application (${stores}): ${USE_OWN_ACCOUNT}`;
+}
+
+/** @throws ColonnadeError `misconfigured` */
+export function requireOwnStream(info: StreamInfo): StreamInfo {
+  if (isOwnStream(info.config)) return info;
+  throw new ColonnadeError('misconfigured', describeForeign(info.config));
+}
+
+/**
+ * Returns the check that a reader runs before each pull. It stops asking once it has recognized the stream, or if the
+ * permissions of an earlier release don't let it ask. It throws ColonnadeError `misconfigured` or `bus_unavailable`.
+ */
+export function createOwnerCheck(connection: NatsConnection, stream: string): () => Promise<void> {
+  let isSettled = false;
+  return async () => {
+    if (isSettled) return;
+    try {
+      const { streams } = await jetstreamManager(connection, { checkAPI: false });
+      requireOwnStream(await streams.info(stream));
+    } catch (cause) {
+      if (cause instanceof ColonnadeError) throw cause;
+      // The pull reports a missing stream.
+      if (isNotFound(cause)) return;
+      if (!isNotPermitted(cause))
+        throw new ColonnadeError('bus_unavailable', `the stream ${stream} does not answer`, { cause });
+    }
+    isSettled = true;
+  };
+}

@@ -1,0 +1,125 @@
+import { type BusUser, busRights, ColonnadeError, LIMITS, STREAMS } from '@colonnade/contracts';
+import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import type { BusLogger } from '../logger.ts';
+import { describeForeign, isOwnStream, USE_OWN_ACCOUNT } from '../ownership.ts';
+import { createPing } from '../ping.ts';
+import type { PresentStreams } from '../streams.ts';
+import { retryWhileLeaderless } from '../until-led.ts';
+import { isNotPermitted } from '../wire-error.ts';
+import { type Demand, judgeAccount } from './limits.ts';
+import { judgeServer } from './server.ts';
+
+const NO_JETSTREAM =
+  'JetStream is not available: enable "jetstream" both in the configuration of the server and for the account';
+/** A service must start even while a stream has no leader. Readers check again before they take a message. */
+const STARTUP_WAIT_MS = 1000;
+
+/** Logs a warning if the server's version or message size falls short. Never rejects. */
+export async function checkServer(
+  connection: NatsConnection,
+  logger: BusLogger,
+  payloadBytes: number = LIMITS.natsPayloadBytes,
+): Promise<void> {
+  // The server announces an account's own max_payload only after the login.
+  await createPing(connection)().catch(() => undefined);
+  for (const warning of connection.info ? judgeServer(connection.info, payloadBytes) : [])
+    warn(connection, logger, warning);
+}
+
+/**
+ * Checks the server, and those required streams that a service is permitted to look at.
+ * @throws ColonnadeError `misconfigured`, naming every stream that belongs to another application
+ */
+export async function checkForService(
+  connection: NatsConnection,
+  user: BusUser,
+  logger: BusLogger,
+): Promise<void> {
+  await checkServer(connection, logger);
+  const { streams } = await jetstreamManager(connection, { checkAPI: false, timeout: STARTUP_WAIT_MS });
+  const { publish } = busRights(user);
+  const names = STREAMS.filter((name) => publish.includes(`$JS.API.STREAM.INFO.${name}`));
+  const answers = await Promise.allSettled(names.map((name) => streams.info(name)));
+  if (answers.some((one) => one.status === 'rejected' && lacksJetStream(one.reason)))
+    warn(connection, logger, NO_JETSTREAM);
+  const found = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value.config : []));
+  refuse(
+    `${user} cannot use this NATS account`,
+    found.filter((one) => !isOwnStream(one)).map(describeForeign),
+  );
+}
+
+/**
+ * Checks that the account can hold the streams without touching those of other applications.
+ * @param foreign other applications' streams that have one of Colonnade's names
+ * @throws ColonnadeError `misconfigured`, listing every obstacle
+ */
+export async function checkForProvisioning(
+  connection: NatsConnection,
+  demand: Demand & { foreign: PresentStreams },
+  logger: BusLogger,
+): Promise<void> {
+  const { streams, present, foreign } = demand;
+  const manager = await jetstreamManager(connection, { checkAPI: false });
+  const account = await askIfPermitted(() => manager.getAccountInfo());
+  // A server without JetStream may pass requests on to others, whose topology it doesn't announce.
+  const { jetstream, cluster } = connection.info ?? {};
+  if (jetstream && cluster && streams.some((one) => one.num_replicas === 1))
+    warn(
+      connection,
+      logger,
+      'streams with one copy stop when their server does: set NATS_REPLICAS=3 in a cluster',
+    );
+  const addsCopies = streams.some(
+    ({ name, num_replicas = 1 }) => num_replicas > (present.get(name)?.num_replicas ?? 1),
+  );
+  refuse('nothing was changed, because NATS cannot hold the streams', [
+    ...streams.flatMap(({ name }) => foreign.get(name) ?? []).map(describeForeign),
+    ...(await findOverlaps(manager, demand)),
+    ...(jetstream && !cluster && addsCopies
+      ? ['the server is not part of a cluster, so it can keep only one copy: set NATS_REPLICAS=1']
+      : []),
+    ...(account ? judgeAccount(account, demand) : []),
+  ]);
+}
+
+/** A `catch` handler that names the settings if JetStream is off. It may also just be starting, so a retry can help. */
+export function explainNoJetStream(cause: unknown): never {
+  throw lacksJetStream(cause) ? new ColonnadeError('bus_unavailable', NO_JETSTREAM, { cause }) : cause;
+}
+
+/** The client doesn't export this error's class. */
+function lacksJetStream(thrown: unknown): boolean {
+  return thrown instanceof Error && thrown.name === 'JetStreamNotEnabled';
+}
+
+/** Finds streams with other names that already store the subjects of a stream that is yet to be created. */
+async function findOverlaps(manager: JetStreamManager, { streams, present }: Demand): Promise<string[]> {
+  const overlaps: string[] = [];
+  for (const { name, subjects } of streams.filter((one) => !present.has(one.name))) {
+    for (const subject of subjects) {
+      const holders = await askIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
+      if (holders === undefined) return overlaps;
+      for (const holder of holders.filter((one) => one !== name))
+        overlaps.push(`the stream ${holder} already stores subjects in ${subject}: ${USE_OWN_ACCOUNT}`);
+    }
+  }
+  return overlaps;
+}
+
+/** The permissions of releases up to 0.5.0 don't let the provisioner look at the account. */
+function askIfPermitted<T>(ask: () => Promise<T>): Promise<T | undefined> {
+  return retryWhileLeaderless(ask).catch((thrown) =>
+    isNotPermitted(thrown) ? undefined : Promise.reject(thrown),
+  );
+}
+
+function warn(connection: NatsConnection, logger: BusLogger, warning: string): void {
+  logger.warn({ server: connection.getServer() }, `NATS: ${warning}`);
+}
+
+function refuse(heading: string, obstacles: readonly string[]): void {
+  if (obstacles.length > 0)
+    throw new ColonnadeError('misconfigured', `${heading}:\n  ${obstacles.join('\n  ')}`);
+}

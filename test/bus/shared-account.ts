@@ -1,0 +1,61 @@
+import { connectBus, connectService, createUserNkey, type StreamSettings } from '@colonnade/bus';
+import { BUS_USERS, type BusUser, busRights } from '@colonnade/contracts';
+import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { natsForTests } from '../support/servers.ts';
+
+export const MIB = 1024 ** 2;
+export const SIZES = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB };
+
+type Options = {
+  /** Lines of the configuration, for the server and for the account. */
+  server?: string;
+  account?: string;
+  /** Leaves a subject out of a user's permissions. */
+  denies?: (subject: string, user: BusUser) => boolean;
+};
+
+/** Starts a nats-server on which Colonnade's users share an account with a shop. */
+export async function startSharedAccount(options: Options = {}) {
+  const { server = 'max_payload: 4MB', account = 'jetstream: enabled', denies } = options;
+  const owned = new AsyncDisposableStack();
+  const keys = new Map(BUS_USERS.map((user) => [user, createUserNkey()]));
+  const users = [...keys].map(([user, { publicKey: nkey }]) => {
+    const { publish, subscribe } = busRights(user);
+    return { nkey, permissions: { publish: publish.filter((one) => !denies?.(one, user)), subscribe } };
+  });
+  const everyone = JSON.stringify([...users, { user: 'shop', password: 'shop' }], undefined, 1);
+  const configText = `${server}\naccounts { APPS {\n${account}\nusers: ${everyone}\n} }\n`;
+  const { url: servers } = owned.use(await natsForTests({ configText }));
+  const connection = owned.adopt(await connect({ servers, user: 'shop', pass: 'shop' }), (one) =>
+    one.close(),
+  );
+  const shop = await jetstreamManager(connection, { checkAPI: false });
+  const warnings: string[] = [];
+  const logger = { info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
+  const seedOf = (user: BusUser) => keys.get(user)?.seed ?? '';
+  const as = async (user: BusUser) =>
+    owned.use(await connectBus({ servers, user, name: user, nkeySeed: seedOf(user), logger }));
+  return {
+    shop,
+    warnings,
+    as,
+    async startService(user: BusUser) {
+      const config = {
+        natsUrl: servers,
+        natsNkeySeed: { reveal: () => seedOf(user) },
+        natsCaFile: undefined,
+      };
+      return owned.use(await connectService(user, config, logger));
+    },
+    provision: async (settings: StreamSettings = {}) =>
+      (await as('provisioner')).provisionStreams({ ...SIZES, ...settings }),
+    async addShopStream(name: string, config: Partial<StreamConfig> = {}) {
+      await shop.streams.add({ name, subjects: [`shop.${name}`], ...config });
+      await shop.jetstream().publish(`shop.${name}`, 'an order');
+    },
+    readStreams: async () =>
+      (await Array.fromAsync(shop.streams.list())).map(({ config, state }) => ({ config, state })),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
