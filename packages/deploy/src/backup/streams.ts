@@ -31,10 +31,20 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
 
 /**
  * Recreates the streams that `saveStreams` wrote.
- * @throws ColonnadeError from `loadStream`
+ * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `loadStream`
  */
 export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
-  for (const name of await streamsIn(dir))
+  const names = await streamsIn(dir);
+  const taken = (await listAllStreams(site))
+    .map(({ config }) => config.name)
+    .filter((name) => names.includes(name));
+  if (taken.length > 0) {
+    throw new ColonnadeError(
+      'conflict',
+      `no stream was restored, because NATS already has ${taken.join(', ')}: restore to servers without these streams`,
+    );
+  }
+  for (const name of names)
     await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir, verify));
 }
 

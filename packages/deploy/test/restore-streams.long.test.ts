@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { createUserNkey } from '@colonnade/bus';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { makeAuthority } from '../../../test/support/certificates.ts';
+import { natsForTests } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { loadStreams, saveStreams } from '../src/backup/streams.ts';
+import type { Installation } from '../src/installation.ts';
+import { withNats } from '../src/servers/nats.ts';
+
+test('a restore names every stream that is in the way before it restores the first', async () => {
+  await using dir = await tempDir('restore');
+  const ca = await makeAuthority(dir.path, 'ca');
+  const { certFile, keyFile } = await ca.issue('nats');
+  const configText = `tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }`;
+  await using server = await natsForTests({ configText });
+  const site = {
+    description: {},
+    hosts: ['127.0.0.1'],
+    missing: new Set(),
+    ports: { nats: server.port },
+    timeoutMs: 30_000,
+    secrets: { nkey: createUserNkey, get: () => readFileSync(ca.certFile, 'utf8') },
+  } as unknown as Installation;
+  await withNats(site, 'backup', async (nats) => {
+    const { streams } = await jetstreamManager(nats);
+    const taken = ['AUDIT_DEAD', 'EVENTS'];
+    for (const name of ['AUDIT', ...taken]) await streams.add({ name });
+    await saveStreams(site, dir.path);
+    await streams.delete('AUDIT');
+    await assert.rejects(loadStreams(site, dir.path, true), /already has AUDIT_DEAD, EVENTS/u);
+    assert.deepEqual(await Array.fromAsync(streams.names()), taken);
+    for (const name of taken) await streams.delete(name);
+    await loadStreams(site, dir.path, true);
+    assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...taken]);
+  });
+});
