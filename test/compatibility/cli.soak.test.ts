@@ -14,6 +14,7 @@ testReleasedFiles(
     'packages/cli/test/commands-policies.long.test.ts',
     'packages/cli/test/commands-tasks.test.ts',
     'packages/cli/test/daily-work.long.test.ts',
+    'packages/cli/test/key-leak.long.test.ts',
   ],
   267,
 );

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { LAST_RELEASE, RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { MINION, type Scene, SECRET } from './scenario.ts';
 
@@ -23,10 +24,14 @@ async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Hos
 
 /**
  * Both hosts share a token and a `bridge_key`, but each negotiates its own session keys. One runs the last release's
- * module.
+ * module, and the soak run adds a host with 0.4's.
  */
 export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
-  const releases = { first: CHECKOUT, second: await unpackRelease(LAST_RELEASE) };
+  const releases = {
+    first: CHECKOUT,
+    second: await unpackRelease(LAST_RELEASE),
+    ...(isSoakTest && { third: await unpackRelease(RELEASES['0.4']) }),
+  };
   const compiled = Object.entries(releases).map(([id, release]) =>
     compileOn(scene, { id, release, isSealed: true }),
   );

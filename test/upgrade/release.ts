@@ -9,8 +9,9 @@ export const RELEASES = {
   '0.2': 'daa8fcdb',
   '0.3': 'f66832f7',
   '0.4': '570dea51',
+  '0.5': '90429041',
 } as const;
-export const LAST_RELEASE = RELEASES['0.4'];
+export const LAST_RELEASE = RELEASES['0.5'];
 
 /**
  * Installs a release from this repository's history into the tools cache, once.

@@ -30,8 +30,12 @@ async function prepare(commit: string) {
   return { release, hosts, runHook, untilFollowed };
 }
 
-test('the last release and this version follow each other, and hand over the lease in both directions', async () => {
-  const { release, hosts, runHook, untilFollowed } = await prepare(LAST_RELEASE);
+test('the last release and this version follow each other, and hand over the lease in both directions', () =>
+  checkHandover(LAST_RELEASE));
+soakTest('release 0.4 and this version hand over the lease too', () => checkHandover(RELEASES['0.4']));
+
+async function checkHandover(commit: string): Promise<void> {
+  const { release, hosts, runHook, untilFollowed } = await prepare(commit);
   await using _hosts = hosts;
   const old = await hosts.startProcess('a', FIRST, release);
   await hosts.change();
@@ -53,7 +57,7 @@ test('the last release and this version follow each other, and hand over the lea
   await hosts.untilRoles({ a: 'leader' });
   assert.equal(await hosts.served('served-0'), 'second');
   await runHook(3);
-});
+}
 
 soakTest(
   'a standby never leads alongside hook-runner 0.3, follows it after the upgrade, and rolling back works',

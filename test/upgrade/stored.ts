@@ -10,6 +10,8 @@ import { startAsUser } from '../newcomer/start-as-user.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { askPillar } from './ask-pillar.ts';
 import { installRelease, RELEASES } from './release.ts';
 
 /** `as_lead` and `as_master` run a command with an API token, and `as_ann` with the approver's sign-in. */
@@ -22,7 +24,7 @@ const sendInventory = (cli: string, minion: string, site: string, version = '13'
   `echo '${JSON.stringify({ hostname: minion, os: { name: 'Debian', version }, properties: { grains: { site } } })}' > inventory.json
 as_master ${cli} inventory send east ${minion} --file inventory.json`;
 
-const FILL = `old master create east >/dev/null
+const FILL = `old master create east --save east
 old collection create web; old collection create prod
 old minion set east web-1.example --collection web
 old minion set east db-1.example --collection prod
@@ -83,6 +85,29 @@ const REVIEW_SINCE_0_4 = `old protection set edge --collection edge --approver a
 old minion set east edge-2 --collection edge --propose --reason Join --json | jq -r .id > join || [ $? = 9 ]
 as_ann old proposal approve "$(cat join)" --yes`;
 
+/** Stores the formats that 0.5 introduced: a rule with `like`, and a default merge strategy. */
+const FILL_SINCE_0_5 = `cat > cache.jsonl <<'END'
+{"kind": "collection", "id": "cache", "name": "cache", "rule": {"field": "minion_id", "op": "like", "pattern": "CACHE-[0-9]"}}
+{"kind": "collection", "id": "vault", "name": "vault"}
+{"kind": "minion", "master": "east", "id": "cache-1", "collections": []}
+{"kind": "pillar", "tgt_type": "root", "name": "limits", "value": {"files": "many"}}
+{"kind": "pillar", "tgt_type": "collection", "collection_id": "cache", "name": "limits", "value": {"memory": "much"}}
+END
+old import cache.jsonl --yes
+old pillar set colonnade_merge --base --value '{"listen": "deep", "*": {"default": "deep"}}'
+echo '{db: {pin: !secret open sesame, again: !secret-ref "safe:spare"}, spare: !secret other}' | old pillar create safe --collection vault --as yaml`;
+
+/** An editor may not move secrets, so the proposal stores the move, and the reference that it takes along. */
+const REVIEW_SINCE_0_5 = `old token create token/editor --role editor --save editor
+old repository create vault --collection vault; old pull vault --repository vault
+sed -i 's/ db:/ database:/' vault/collections/vault.yaml
+echo 'moved: [{from: "collection vault safe:db", to: "collection vault safe:database"}]' >> vault/estate.yaml
+git add vault; commit 'Rename a field'
+(export COLONNADE_TOKEN_FILE=editor/token; old apply vault --json) | jq -er .id > move`;
+
+const readState = (cli: string) =>
+  `${cli} minion get east cache-1 --json | jq -c '[.state, .last_served_at]'`;
+
 const readListen = (cli: string, minion: string) =>
   `${cli} explain ${minion} --master east | grep ^listen | tr -s ' '`;
 
@@ -104,6 +129,8 @@ export function testStoredData(commit: string): void {
 
 function addTests(commit: string): void {
   const isSince04 = commit !== RELEASES['0.3'];
+  const isSince05 = isSince04 && commit !== RELEASES['0.4'];
+  let state: string;
   let released: string;
   let beforeLink: Clock;
   let dir: Awaited<ReturnType<typeof tempDir>>;
@@ -118,6 +145,12 @@ function addTests(commit: string): void {
     return { ...started, shell: (lines: string) => started.shell(`${old}\n${PRELUDE}\n${lines}`) };
   }
 
+  /** A minion gets both limits only if the `like` rule matches it and the default strategy merges them. */
+  async function assertMerges({ redisPort }: { redisPort: number }, minion: string): Promise<void> {
+    const { limits } = Object(await askPillar(at('east'), redisPort, minion));
+    assert.deepEqual({ ...limits }, { files: 'many', memory: 'much' });
+  }
+
   before(async () => {
     released = path.join(await installRelease(commit), 'lib/colonnade.cjs');
     dir = await tempDir('stored');
@@ -129,8 +162,16 @@ function addTests(commit: string): void {
     await using earlier = await start(released);
     const run = (line: string) => earlier.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
     await signInAs({ at, run }, issuer, 'admin');
-    const steps = isSince04 ? [FILL, FILL_SINCE_0_4, REVIEW, REVIEW_SINCE_0_4] : [FILL, REVIEW];
-    await earlier.shell(steps.join('\n'));
+    const fill = [FILL, isSince04 && FILL_SINCE_0_4, isSince05 && FILL_SINCE_0_5];
+    const review = [REVIEW, isSince04 && REVIEW_SINCE_0_4, isSince05 && REVIEW_SINCE_0_5];
+    await earlier.shell([...fill, ...review].filter(Boolean).join('\n'));
+    if (isSince05) {
+      await earlier.shell('old generation run --wait');
+      await assertMerges(earlier, 'cache-1');
+      const readIfCurrent = async () =>
+        /^\["current","20.*/su.exec(await earlier.shell(readState('old')))?.[0];
+      state = await waitFor("the minion's state", readIfCurrent, { limitMs: 120_000, everyMs: 1000 });
+    }
     stored = await earlier.shell(readAll('old'));
     assert.match(stored, /correct horse.*BEGIN CERTIFICATE.*correct horse.*integer.*ann/su);
     await using reader = await openSqliteReader(storeFile());
@@ -172,6 +213,11 @@ function addTests(commit: string): void {
       assert.match(await current.shell(readListen('colonnade', 'edge-1')), /^listen.*\b80\b/mu);
       await current.shell(sendInventory('colonnade', 'edge-1', 'west', '12.10'));
     }
+    if (isSince05) {
+      assert.equal(await current.shell(readState('colonnade')), state);
+      await current.shell('colonnade minion set east cache-2; colonnade proposal apply "$(cat move)"');
+      await assertMerges(current, 'cache-2');
+    }
 
     await current.shell('old proposal apply "$(cat proposal)"');
     assert.match(await current.shell('old pillar get db --collection prod'), /5433/u);
@@ -197,6 +243,12 @@ commit 'Add workers'; old plan estate; old apply estate`);
       'old plan estate --check; as_ann old proposal approve "$(cat proposal)" --apply --yes',
     );
     assert.match(await earlier.shell('old pillar get db --collection prod'), /5434/u);
+    if (isSince05) {
+      assert.equal(await earlier.shell(readState('old')), state);
+      await assertMerges(earlier, 'cache-2');
+      const moved = await earlier.shell('old pillar reveal safe --collection vault --field database:pin');
+      assert.match(moved, /open sesame/u);
+    }
     const unseal = 'as_ann old proposal approve "$(cat unseal)" --apply --yes 2>&1 || echo "exit $?"';
     const answer = await earlier.shell(unseal);
     if (isSince04) {

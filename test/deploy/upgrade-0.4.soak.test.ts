@@ -1,0 +1,19 @@
+import { after, before, describe } from 'node:test';
+import { RELEASES } from '../upgrade/release.ts';
+import { type Site, skipWithoutSite, startSite } from './site.ts';
+import { installWith, testUpgrade } from './upgrade.ts';
+
+describe('three hosts installed by release 0.4', {
+  skip: await skipWithoutSite(),
+  timeout: 2_700_000,
+}, () => {
+  let site: Site;
+
+  before(async () => {
+    site = await startSite();
+    await installWith(RELEASES['0.4'], site);
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  testUpgrade(() => site);
+});

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { LIMITS, masterRedisUser } from '@colonnade/contracts';
+import { connectBridge } from '@colonnade/embedded';
+import type { Value } from '@colonnade/value';
+import { waitFor } from '../support/wait-for.ts';
+
+/**
+ * Requests a pillar over Redis. It keeps trying, because a new master's Redis user takes a moment to appear.
+ * @param saved the folder from `master create --save`, named after the master
+ */
+export async function askPillar(saved: string, port: number, minionId: string): Promise<Value> {
+  const read = async (name: string) => (await readFile(path.join(saved, name), 'utf8')).trim();
+  const master = path.basename(saved);
+  const login = { username: masterRedisUser(master), password: await read('redis-password') };
+  const token = await read('token');
+  const ask = async () => {
+    await using bridge = connectBridge({ host: '127.0.0.1', port, ...login, master, token });
+    const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
+    return reply.ok ? (reply.pillar as Value) : assert.fail(reply.error.message);
+  };
+  return await waitFor(`the pillar of ${minionId}`, ask, { limitMs: 120_000, everyMs: 500 });
+}

@@ -1,0 +1,5 @@
+import { RELEASES } from './release.ts';
+import { testRollingUpgrade } from './rolling.ts';
+
+testRollingUpgrade(RELEASES['0.4'], 'sqlite');
+testRollingUpgrade(RELEASES['0.4'], 'mongo');
