@@ -1,0 +1,50 @@
+// Release 0.5 broke six kinds of scripts for 0.4. The comparison must notice each, and COMPATIBILITY=0.4 must undo them.
+import assert from 'node:assert/strict';
+import { before, describe, test } from 'node:test';
+import { cliProgram } from '../support/bundles.ts';
+import { skipWithout } from '../support/servers.ts';
+import { RELEASES } from '../upgrade/release.ts';
+import { compare } from './compare.ts';
+import { type Recording, record, recordRelease } from './record.ts';
+import { SHORT } from './scenario/short.ts';
+
+const BREAKS: Readonly<Record<string, readonly RegExp[]>> = {
+  'a hook that checks the names of pillars rejects minions': [
+    /pillar\.json: gained "colonnade:collections"/u,
+    /checks the names of pillars > exit: changed from 0 to 5/u,
+  ],
+  'piped health loses rows': [
+    /^health > stdout: lost "EVENTS_EXTERNAL\/hook-runner {2}0 waiting"/u,
+    /^health > stdout: lost "token <id> {2}expires/u,
+  ],
+  "a hook's library is a problem": [/problems: gained .*common\.sh is skipped/u],
+  'a proposed move has no row for its source': [/^proposal list --json > .*"delete"/u],
+  'a failed generation has no series': [/lost "colonnade_health_problem\{.*check=\\"generation/u],
+  'a refactoring affects minions': [
+    /^plan --json.* > affected: changed from 0 to 1/u,
+    /^the files in rendered > /u,
+  ],
+};
+
+describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis') }, () => {
+  let baseline: Recording;
+  before(async () => {
+    baseline = await recordRelease(RELEASES['0.4'], SHORT);
+  });
+
+  test('release 0.5 has its known breaks', async (t) => {
+    const differences = compare(baseline, await recordRelease(RELEASES['0.5'], SHORT));
+    for (const [name, patterns] of Object.entries(BREAKS))
+      await t.test(name, () => {
+        assert.deepEqual(
+          patterns.filter((pattern) => !differences.some((one) => pattern.test(one))),
+          [],
+        );
+      });
+  });
+
+  test('this version has none of them with COMPATIBILITY=0.4', async () => {
+    const differences = compare(baseline, await record(cliProgram(), SHORT, { COMPATIBILITY: '0.4' }));
+    assert.deepEqual(differences, []);
+  });
+});

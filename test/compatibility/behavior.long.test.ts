@@ -1,0 +1,4 @@
+import { testAgainstLastRelease } from './last-release.ts';
+import { SHORT } from './scenario/short.ts';
+
+testAgainstLastRelease(SHORT);

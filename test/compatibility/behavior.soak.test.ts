@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { testAgainstLastRelease } from './last-release.ts';
+import { BROAD, LEFT_OUT } from './scenario/broad.ts';
+
+test('each command group of the last release has a step, or a reason in LEFT_OUT', async () => {
+  const reference = await readFile(
+    path.join(await installRelease(LAST_RELEASE), 'docs/reference/cli.md'),
+    'utf8',
+  );
+  const groups = new Set(reference.match(/(?<=^\| `colonnade )[a-z-]+/gmu));
+  const used = new Set(BROAD.map(({ name }) => name.split(' ')[0]));
+  assert.deepEqual([...groups.difference(used)].sort(), Object.keys(LEFT_OUT).sort());
+});
+
+testAgainstLastRelease(BROAD);

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { compare } from './compare.ts';
+import { judge } from './judge.ts';
+import type { Fields } from './scenario/step.ts';
+
+const differences = (before: Fields, after: Fields) => compare({ step: before }, { step: after });
+const ofOutput = (before: string, after: string) => differences({ stdout: before }, { stdout: after });
+
+test('new fields, items, lines and last columns are fine, and so are other IDs and times', () => {
+  assert.deepEqual(ofOutput('{"items":[{"a":1}]}', '{"items":[{"a":2},{"a":1,"b":2}],"more":1}'), []);
+  assert.deepEqual(ofOutput('a  b\n', 'longer  c  d\na       b  e\n'), []);
+  assert.deepEqual(
+    ofOutput('89b8207d6f38 2026-01-01T00:00:00Z', '12b8207d6f3a 2027-02-03T04:05:06.789Z'),
+    [],
+  );
+});
+
+for (const [before, after, expected] of [
+  ['{"a":1}', '{}', ' > a: lost 1'],
+  ['{"a":1}', '{"a":"1"}', ' > a: changed from 1 to "1"'],
+  ['{"a":1.0}', '{"a":1}', ' > a: changed from "<number 1.0>" to 1'],
+  ['{"clock":1}', '{"clock":"1"}', ' > clock: changed from "<number>" to "<string>"'],
+  ['[{"a":1},{"a":1}]', '[{"a":1}]', ': lost {"a":1}'],
+  ['a  b', 'a  new  b', ': lost "a  b"'],
+  ['{"problems":[]}', '{"problems":["new"]}', ' > problems: gained "new"'],
+  ['{"pillar":{"a":{}}}', '{"pillar":{"a":{"b":1}}}', ' > pillar > a: gained "b"'],
+  ['{"value":[1,2]}', '{"value":[2,1]}', ' > value: changed from [1,2] to [2,1]'],
+] as const)
+  test(`${before} must not become ${after}`, () =>
+    assert.deepEqual(ofOutput(before, after), [`step > stdout${expected}`]));
+
+test('a series must stay, unless it came from a timeout', () => {
+  const count = (before: string, after = '') => differences({ metrics: before }, { metrics: after }).length;
+  assert.equal(count('colonnade_a_total{code="ok"} 1'), 1);
+  assert.equal(count('colonnade_a_total{code="unavailable"} 0'), 1);
+  assert.equal(count('colonnade_a_total{code="unavailable"} 1'), 0);
+  assert.equal(
+    count('colonnade_a_total{a="1",code="expired"} 0', 'colonnade_a_total{code="expired",a="1"} 2'),
+    0,
+  );
+});
+
+test('an exception covers only its own step, and needs both a difference and a reason', () => {
+  const found = differences({ exit: 0 }, { exit: 1 });
+  const exception = { step: 'step', differences: [/0 to 1/u], wasWrongBecause: 'It hid a failure.' };
+  assert.deepEqual(judge(found, [exception]), []);
+  assert.match(judge(found, [{ ...exception, step: 'other' }]).join(), /^step > exit.*matches nothing/u);
+  assert.match(judge([], [exception]).join(), /matches nothing/u);
+  assert.match(judge(found, [{ ...exception, wasWrongBecause: '' }]).join(), /must say why/u);
+});

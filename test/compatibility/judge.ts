@@ -1,0 +1,25 @@
+export type Exception = {
+  /** The name of a step. */
+  step: string;
+  /** Each pattern must match a difference in that step. */
+  differences: readonly RegExp[];
+  /** Why the old result was wrong. That the change is intended, or that the new result is nicer, is not enough. */
+  wasWrongBecause: string;
+};
+
+/** Lists the differences that have no exception, and the exceptions that have no difference or no reason. */
+export function judge(differences: readonly string[], exceptions: readonly Exception[]): string[] {
+  const unexplained = new Set(differences);
+  const faults: string[] = [];
+  for (const { step, differences: patterns, wasWrongBecause } of exceptions) {
+    if (wasWrongBecause.trim() === '')
+      faults.push(`${step}: the exception must say why the old result was wrong`);
+    for (const pattern of patterns) {
+      const matched = differences.filter((one) => one.startsWith(`${step} > `) && pattern.test(one));
+      if (matched.length === 0)
+        faults.push(`${step}: the exception ${pattern} matches nothing, so remove it`);
+      for (const one of matched) unexplained.delete(one);
+    }
+  }
+  return [...unexplained, ...faults];
+}

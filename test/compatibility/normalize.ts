@@ -1,0 +1,84 @@
+// Parses a recording, and masks whatever differs between two runs of the same code.
+import type { Recording } from './record.ts';
+import type { Fields, Json } from './scenario/step.ts';
+import { listSeries } from './series.ts';
+
+const MASKS: readonly (readonly [RegExp, string])[] = [
+  [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/gu, '<time>'],
+  [/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gu, '<uuid>'],
+  [
+    /\.[\da-f]{8}\.\d+\b|(?<=<uuid>)\.\d+(?=\.\d)|(?<=\b(?:clock|seen:) +)\d+|^\d+(?= {2}<time>)/gmu,
+    '<clock>',
+  ],
+  [/[\w+/]{43}=/gu, '<key>'],
+  [/\b\d+ ms\b/gu, '<duration>'],
+  [/(?<=127\.0\.0\.1:)\d+/gu, '<port>'],
+  [/(?<![\d.])\d+\.\d+\.\d+(?![\d.])/gu, '<version>'],
+  [/\b(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
+  [/-----BEGIN .*-----/gsu, '<pem>'],
+];
+
+/** Fields of which only the type is compared: positions, times, ciphertexts and prose. */
+const VOLATILE = /^(?:clock|COLONNADE_EVENT_CLOCK|number|ms|stamp|\w+_b64|detail|summary|description)$/u;
+/** The counters in `health` and `status`. */
+const TRAFFIC =
+  /^(?:messages|bytes|count|waiting|requests|pending|unacknowledged|redelivered|readers|id|\w+(?:Ms|Seq))$/u;
+
+/** @param isBaseline whether this is the earlier of the two versions */
+export function normalize(recording: Recording, isBaseline: boolean): Fields {
+  return mapFields(recording, (result, step) => normalizeResult(result as Fields, step, isBaseline));
+}
+
+function normalizeResult(result: Fields, step: string, isBaseline: boolean): Json {
+  return mapFields(result, (value, key) => {
+    if (key === 'metrics') return mask(listSeries(String(value), isBaseline));
+    // Only a problem document is meant for scripts.
+    if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
+    if (key !== 'stdout') return mask(value);
+    const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
+    return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
+  });
+}
+
+function maskTraffic(value: Json, key = ''): Json {
+  if (Array.isArray(value)) return value.map((one) => maskTraffic(one));
+  if (isFields(value)) return mapFields(value, maskTraffic);
+  if (TRAFFIC.test(key)) return `<${typeof value}>`;
+  return typeof value === 'string' ? value.replaceAll(/(?<= {2})(?:[\d.]+(?= )|\w{22}$)/gu, '<n>') : value;
+}
+
+export const isFields = (value: Json | undefined): value is Fields =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+function mapFields(fields: Fields, change: (value: Json, key: string) => Json): Fields {
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, change(value, key)]));
+}
+
+/** Keeps the digits of numbers that JavaScript would write differently, such as 1.0. */
+function parseJson(text: string): Json | undefined {
+  if (!/^[[{]/u.test(text)) return undefined;
+  const revive = (_: string, value: unknown, { source = '' } = {}) =>
+    typeof value === 'number' && String(value) !== source ? `<number ${source}>` : value;
+  try {
+    return JSON.parse(text, revive);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A column's width depends on the other rows, so columns end up two spaces apart. */
+function splitLines(text: string): string[] {
+  return (text.match(/.+/gu) ?? []).map((line) => line.trim().replaceAll(/ {2,}/gu, '  '));
+}
+
+function mask(value: Json, key = ''): Json {
+  if (VOLATILE.test(key)) return `<${typeof value}>`;
+  // A refresh is sent a moment after its generation ends.
+  if (key === 'refresh' && value === 'waiting') return 'notified';
+  if (Array.isArray(value)) return value.map((one) => mask(one));
+  if (isFields(value)) return mapFields(value, mask);
+  if (typeof value !== 'string') return value;
+  const parsed = parseJson(value);
+  if (parsed !== undefined) return mask(parsed);
+  return MASKS.reduce((text, [pattern, name]) => text.replace(pattern, name), value);
+}

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { installRelease } from '../upgrade/release.ts';
+import { recordHooks } from './hook-recorder.ts';
+import { type Installation, PATIENT, startInstallation } from './installation.ts';
+import type { Fields, Step } from './scenario/step.ts';
+
+/** What each step observed, by its name. */
+export type Recording = Record<string, Fields>;
+
+/** Runs a scenario on a new installation of `program`, which is the path of a CLI. */
+export async function record(
+  program: string,
+  steps: readonly Step[],
+  settings: NodeJS.ProcessEnv = {},
+): Promise<Recording> {
+  await using owner = new AsyncDisposableStack();
+  const installation = await startInstallation(program, settings, owner);
+  await installation.settle();
+  const takeHookRuns = await recordHooks(installation);
+  const recording: Recording = {};
+  for (const step of steps) {
+    assert.ok(!(step.name in recording), `two steps are named "${step.name}"`);
+    const result = await observeSettled(step, installation);
+    recording[step.name] = result;
+    if (!step.writes) continue;
+    await installation.settle();
+    // Timing decides how a change is divided among generations, unless the step itself asks for one.
+    const isGeneration = step.name.startsWith('generation run');
+    result.hooks = (await takeHookRuns()).filter(
+      ({ event }) => isGeneration || !/^policy-generation-(?!node)/u.test(event),
+    );
+  }
+  return JSON.parse(JSON.stringify(recording).replaceAll(installation.dir, '<folder>'));
+}
+
+/** Runs a scenario on a release, and checks that each step did its job. */
+export async function recordRelease(commit: string, steps: readonly Step[]): Promise<Recording> {
+  const recording = await record(path.join(await installRelease(commit), 'lib/colonnade.cjs'), steps);
+  for (const { name, exits, isSettled } of steps) {
+    const result = recording[name] ?? {};
+    const worked = (exits?.includes(Number(result.exit)) ?? true) && (isSettled?.(result) ?? true);
+    assert.ok(worked, `The step "${name}" does not work on ${commit}: ${JSON.stringify(result)}`);
+  }
+  return recording;
+}
+
+/** A result that never settles is returned too, so that the comparison can say what is wrong with it. */
+async function observeSettled(step: Step, installation: Installation): Promise<Fields> {
+  const deadline = performance.now() + PATIENT.limitMs;
+  for (;;) {
+    const result = await step.observe(installation);
+    if ((step.isSettled?.(result) ?? true) || performance.now() > deadline) return result;
+    await delay(1000);
+  }
+}

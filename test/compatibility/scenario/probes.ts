@@ -1,0 +1,96 @@
+// Steps that observe more than one command's output, or that have to wait for it to settle.
+import path from 'node:path';
+import { orderedText } from '@colonnade/value';
+import { askPillar } from '../../upgrade/ask-pillar.ts';
+import { readFiles } from '../hook-recorder.ts';
+import { type Fields, read, type Step } from './step.ts';
+
+export const SERVICES = ['audit-sink', 'crypto-kms', 'hook-runner', 'pillar-api', 'pillar-merger'];
+
+type Health = {
+  problems: { kind: string }[];
+  services: unknown[];
+  processes: unknown[];
+  parts?: { name: string; note?: string }[];
+  minions?: Record<string, number>;
+};
+
+/** The scenario only causes problems with hooks and generations, so any other is expected to pass. */
+export function health(when: string, minions: Record<string, number> = {}): Step {
+  const isSettled = ({ exit, stdout }: Fields) => {
+    if (exit !== 0) return false;
+    const report: Health = JSON.parse(String(stdout));
+    return (
+      report.problems.every(({ kind }) => kind === 'hook' || kind === 'generation') &&
+      [report.services, report.processes].every(({ length }) => length === SERVICES.length) &&
+      (report.parts ?? []).every(({ name, note }) => note === undefined || name === 'masters') &&
+      Object.entries(minions).every(([state, count]) => (report.minions?.[state] ?? count) === count)
+    );
+  };
+  return read('health --json', { name: `health --json, ${when}`, isSettled });
+}
+
+export const pipedHealth: Step = read('health', {
+  isSettled: ({ stdout }) =>
+    /^problems +0$/mu.test(String(stdout)) &&
+    !/ [1-9]\d* waiting/u.test(String(stdout)) &&
+    SERVICES.every((name) => new RegExp(`^${name} .*^host [^\\n]*${name}`, 'msu').test(String(stdout))),
+});
+
+export function status(flags = ''): Step {
+  return read(`status --timeout 60s ${flags}`.trim(), {
+    isSettled: ({ exit, stdout }) =>
+      exit === 0 &&
+      !String(stdout).includes('"urgency"') &&
+      SERVICES.every((name) => String(stdout).includes(name)),
+  });
+}
+
+export function metrics(service: string): Step {
+  const isApi = service === 'pillar-api';
+  return {
+    name: `the metrics of ${service}`,
+    async observe({ get }) {
+      // The health metrics come from the latest examination.
+      if (isApi) await (await get('/health')).text();
+      return { metrics: await (await get('/metrics', service)).text() };
+    },
+    isSettled: ({ metrics: text }) =>
+      !isApi ||
+      (!/^colonnade_health_problem\{check="(?!generation|rejected)/mu.test(String(text)) &&
+        SERVICES.every((name) => name === 'pillar-merger' || String(text).includes(`about="${name} on `))),
+  };
+}
+
+/** The number of generations depends on timing, so this keeps only the last one that finished and the last that failed. */
+export const events: Step = read(
+  `events list '*' --json | jq -c '.items |= (group_by(.event.type) | map(if .[0].event.type | test("generation") then last else .[] end))'`,
+  { name: 'events list --json', isSettled: ({ stdout }) => String(stdout).includes('"failed_count":1') },
+);
+
+export function http(route: string): Step {
+  return {
+    name: `GET ${route}`,
+    async observe({ get }) {
+      const answer = await get(route);
+      return { status: answer.status, type: answer.headers.get('content-type'), body: await answer.text() };
+    },
+  };
+}
+
+/** Requests a pillar as the master `east`. */
+export function servedPillar(minion: string): Step {
+  return {
+    name: `the pillar of ${minion}`,
+    observe: async ({ dir, redisPort }) => ({
+      pillar: orderedText(await askPillar(path.join(dir, 'east'), redisPort, minion)),
+    }),
+  };
+}
+
+export function files(folder: string): Step {
+  return {
+    name: `the files in ${folder}`,
+    observe: async ({ dir }) => ({ files: await readFiles(path.join(dir, folder)).catch(String) }),
+  };
+}
