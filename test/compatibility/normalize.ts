@@ -43,7 +43,7 @@ function normalizeResult(result: Fields, step: string, isBaseline: boolean): Jso
 function maskTraffic(value: Json, key = ''): Json {
   if (Array.isArray(value)) return value.map((one) => maskTraffic(one));
   if (isFields(value)) return mapFields(value, maskTraffic);
-  if (TRAFFIC.test(key)) return `<${typeof value}>`;
+  if (TRAFFIC.test(key)) return typeOf(value);
   return typeof value === 'string' ? value.replaceAll(/(?<= {2})(?:[\d.]+(?= )|\w{22}$)/gu, '<n>') : value;
 }
 
@@ -71,8 +71,10 @@ function splitLines(text: string): string[] {
   return (text.match(/.+/gu) ?? []).map((line) => line.trim().replaceAll(/ {2,}/gu, '  '));
 }
 
+const typeOf = (value: Json) => (String(value).startsWith('<number ') ? '<number>' : `<${typeof value}>`);
+
 function mask(value: Json, key = ''): Json {
-  if (VOLATILE.test(key)) return `<${typeof value}>`;
+  if (VOLATILE.test(key)) return typeOf(value);
   // A refresh is sent a moment after its generation ends.
   if (key === 'refresh' && value === 'waiting') return 'notified';
   if (Array.isArray(value)) return value.map((one) => mask(one));
