@@ -1,4 +1,14 @@
 // The results of the last release that this version corrects. Empty this list when `LAST_RELEASE` changes.
 import type { Exception } from './judge.ts';
 
-export const EXCEPTIONS: readonly Exception[] = [];
+export const EXCEPTIONS: readonly Exception[] = [
+  {
+    step: 'health --json, with a library among the hooks',
+    differences: [
+      /problems: lost .*common\.sh is skipped/u,
+      /parts > state: changed from "warning" to "working"/u,
+    ],
+    wasWrongBecause:
+      'A file that a working hook sources is not a skipped hook, so a healthy installation failed the documented health test.',
+  },
+];
