@@ -12,5 +12,5 @@ testReleasedFiles(
     'test/review/plans.long.test.ts',
     'test/review/protections.long.test.ts',
   ],
-  119,
+  152,
 );

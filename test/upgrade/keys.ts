@@ -1,6 +1,7 @@
 // This release must be able to decrypt everything that earlier releases encrypted.
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { test } from 'node:test';
 import type * as Contracts from '@colonnade/contracts';
@@ -13,13 +14,15 @@ import { tempDir } from '../support/temp.ts';
 import { installRelease } from './release.ts';
 
 export function testKeys(commit: string): void {
-  const importReleased = async <Module>(file: string): Promise<Module> =>
-    import(path.join(await installRelease(commit), 'packages', file));
+  const importReleased = async <Module>(name: string): Promise<Module> => {
+    const cli = path.join(await installRelease(commit), 'packages/cli/package.json');
+    return await import(createRequire(cli).resolve(`@colonnade/${name}`));
+  };
 
   test(`a merger answers a sealed request from ${commit}, with a key file of that release`, async () => {
     await using dir = await tempDir('bridge-key');
-    const contracts = await importReleased<typeof Contracts>('contracts/src/index.ts');
-    const released = await importReleased<typeof Seals>('contracts/src/bridge-seal.ts');
+    const contracts = await importReleased<typeof Contracts>('contracts');
+    const released = await importReleased<typeof Seals>('contracts/bridge-seal');
     const [file, privateKey] = [path.join(dir.path, 'bridge-key'), contracts.createBridgeKey()];
     await writeFile(file, privateKey, { mode: 0o600 });
     const sender = await released.setUpSender(contracts.publicBridgeKey(privateKey, file), 'east');
@@ -44,7 +47,7 @@ export function testKeys(commit: string): void {
         createSecrets: true,
         recoveryKey,
       });
-    const released = await importReleased<typeof deploy>('deploy/src/index.ts');
+    const released = await importReleased<typeof deploy>('deploy');
     const wrap = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
     const root_key = { recovery: [await makeRecoveryKey(recovery)], wrap, unwrap: `${wrap} -d` };
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i' }));
