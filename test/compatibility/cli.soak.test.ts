@@ -16,5 +16,5 @@ testReleasedFiles(
     'packages/cli/test/daily-work.long.test.ts',
     'packages/cli/test/key-leak.long.test.ts',
   ],
-  267,
+  272,
 );

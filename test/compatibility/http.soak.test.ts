@@ -22,5 +22,5 @@ testReleasedFiles(
     'services/pillar-api/test/secrets.test.ts',
     'services/pillar-api/test/tasks.test.ts',
   ],
-  424,
+  435,
 );
