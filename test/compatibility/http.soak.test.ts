@@ -10,9 +10,11 @@ testReleasedFiles(
     'services/pillar-api/test/changes.test.ts',
     'services/pillar-api/test/collection-rules.test.ts',
     'services/pillar-api/test/estate.test.ts',
+    'services/pillar-api/test/fields.test.ts',
     'services/pillar-api/test/history.long.test.ts',
     'services/pillar-api/test/identity.long.test.ts',
     'services/pillar-api/test/lifecycle.long.test.ts',
+    'services/pillar-api/test/minion-reports.test.ts',
     'services/pillar-api/test/overview.long.test.ts',
     'services/pillar-api/test/reach.test.ts',
     'services/pillar-api/test/scopes.test.ts',
@@ -20,5 +22,5 @@ testReleasedFiles(
     'services/pillar-api/test/secrets.test.ts',
     'services/pillar-api/test/tasks.test.ts',
   ],
-  424,
+  435,
 );
