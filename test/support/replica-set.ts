@@ -31,8 +31,12 @@ export type ReplicaSetOptions = {
   electionTimeoutMs?: number;
   /** Each server's cache size. Defaults to MongoDB's minimum of 0.25 GiB. */
   cacheGib?: number;
-  /** PEM files. If set, the servers accept only TLS. */
-  tls?: { certFile: string; keyFile: string; caFile: string };
+  /** PEM files. If set, the servers accept only TLS. With `clientFile`, they require a certificate such as that one. */
+  tls?: { certFile: string; keyFile: string; caFile: string; clientFile?: string };
+  /** Makes the last member an arbiter. */
+  hasArbiter?: boolean;
+  /** More arguments for `mongod`. */
+  flags?: readonly string[];
   /** The data folder. Defaults to a temporary one. */
   root?: string | undefined;
   /** Whether to require authentication. Called again at each start. */
@@ -116,7 +120,8 @@ async function startMember(launch: Launch): Promise<ReplicaSetMember> {
 
 async function startProcess(launch: Launch, logFile: string) {
   const from = (await stat(logFile).catch(() => undefined))?.size ?? 0;
-  const child = await startChild({ command: launch.program, args: await flagsOf(launch), logFile });
+  const args = [...(await flagsOf(launch)), ...(launch.flags ?? [])];
+  const child = await startChild({ command: launch.program, args, logFile });
   // Check the server's own log, because another process could be listening on the port.
   const isReady = async () =>
     (await text(createReadStream(logFile, { start: from }))).includes('"Waiting for connections"')
@@ -139,7 +144,7 @@ async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promi
     const parts = [await readFile(tls.certFile, 'utf8'), await readFile(tls.keyFile, 'utf8')];
     await writeFile(both, parts.join('\n'), { mode: 0o600 });
     flags.push('--tlsMode', 'requireTLS', '--tlsCertificateKeyFile', both, '--tlsCAFile', tls.caFile);
-    flags.push('--tlsAllowConnectionsWithoutCertificates');
+    if (!tls.clientFile) flags.push('--tlsAllowConnectionsWithoutCertificates');
   }
   return flags;
 }
@@ -149,7 +154,11 @@ async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSe
   const [first] = members as [ReplicaSetMember];
   const config = {
     _id: NAME,
-    members: members.map(({ url }, _id) => ({ _id, host: new URL(url).host })),
+    members: members.map(({ url }, _id) => ({
+      _id,
+      host: new URL(url).host,
+      arbiterOnly: options.hasArbiter === true && _id === members.length - 1,
+    })),
     // Disable chaining: a member that replicates from one that a test has stopped would be slow to switch to the
     // primary.
     settings: { electionTimeoutMillis: options.electionTimeoutMs ?? 10_000, chainingAllowed: false },
@@ -194,16 +203,21 @@ function findPrimary(
   );
 }
 
-type Role = 'primary' | 'secondary' | 'none';
+type Role = 'primary' | 'secondary' | 'arbiter' | 'none';
 
 async function roleOf(url: string, options: Pick<ReplicaSetOptions, 'tls'>): Promise<Role> {
   const hello = await command(url, options, { hello: 1 }).catch(() => undefined);
   if (hello?.isWritablePrimary) return 'primary';
+  if (hello?.arbiterOnly) return 'arbiter';
   return hello?.secondary ? 'secondary' : 'none';
 }
 
 async function command(url: string, { tls }: Pick<ReplicaSetOptions, 'tls'>, what: object) {
   const limits = { serverSelectionTimeoutMS: 2000, connectTimeoutMS: 2000, socketTimeoutMS: 30_000 };
-  await using client = new MongoClient(url, { ...limits, ...(tls ? { tlsCAFile: tls.caFile } : {}) });
+  await using client = new MongoClient(url, {
+    ...limits,
+    ...(tls ? { tlsCAFile: tls.caFile } : {}),
+    ...(tls?.clientFile && { tlsCertificateKeyFile: tls.clientFile }),
+  });
   return await client.db('admin').command(what);
 }

@@ -51,6 +51,20 @@ class Engine(ModuleCase):
         self.turn()
         self.assertEqual(self.calls[1:], [["web-1"]])
 
+    def test_leaves_a_server_that_the_mergers_have_left(self):
+        old, new, address = (pathlib.Path(self.folder, f"{name}.sock") for name in ("old", "new", "primary"))
+        for path in (old, new):
+            self.redis = RedisServer(self.folder, "--unixsocket", str(path)).start()
+            self.addCleanup(self.redis.stop)
+        address.symlink_to(old)
+        self.module.__opts__ = self.opts(port=None, unix_socket=str(address))
+        self.turn()
+        address.unlink()
+        address.symlink_to(new)
+        self.add("web-1")
+        self.turn()
+        self.assertEqual(self.calls, [["web-1"]])
+
     def test_batches_with_a_pause_between_them(self):
         pauses = []
         self.module.time = types.SimpleNamespace(sleep=pauses.append)

@@ -55,11 +55,16 @@ class Transport(ModuleCase):
         files = ("server.pem", "server.key", "ca.pem")
         names = ("--tls-cert-file", "--tls-key-file", "--tls-ca-cert-file")
         arguments = [part for pair in zip(names, map(self.file, files), strict=True) for part in pair]
-        self.serve(RedisServer(self.folder, "--tls-port", str(tls_port), "--tls-auth-clients", "optional", *arguments))
+        server = RedisServer(self.folder, "--tls-port", str(tls_port), "--tls-auth-clients", "optional", *arguments)
+        self.serve(server)
         named = {"ca": self.file("ca.pem"), "server_name": "redis.example"}
         self.assertEqual(self.compile(port=tls_port, tls=named)["role"], "web")
+        with server.admin() as client:
+            client.config_set("tls-auth-clients", "yes")
         with_key = {**named, "cert": self.file("server.pem"), "key": self.file("server.key")}
         self.assertEqual(self.compile(port=tls_port, tls=with_key)["role"], "web")
+        with server.admin() as client:
+            client.config_set("tls-auth-clients", "optional")
         for wrong in ({"ca": named["ca"]}, {**named, "server_name": "other.example"}, {"server_name": "redis.example"}):
             with self.subTest(wrong):
                 self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=tls_port, tls=wrong)
@@ -122,6 +127,20 @@ class Transport(ModuleCase):
                 client.execute_command("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
             wait_for(lambda: client.execute_command("ROLE")[3] == "connected", "the replica", 60)
         return replica
+
+    def test_a_failover_behind_one_address_fails_no_request(self):
+        sockets = [self.file("old.sock"), self.file("new.sock")]
+        old, new = (self.start_redis("--unixsocket", path) for path in sockets)
+        address = pathlib.Path(self.file("primary.sock"))
+        address.symlink_to(sockets[0])
+        with FakeMerger(old.connection(), MASTER, lambda request, entry: {"role": "old"}):
+            self.assertEqual(self.compile(port=None, unix_socket=str(address))["role"], "old")
+        self.answer_on(new)
+        with old.admin() as client:
+            client.execute_command("REPLICAOF", "127.0.0.1", new.port)
+        address.unlink()
+        address.symlink_to(sockets[1])
+        self.assertEqual(self.compile(port=None, unix_socket=str(address))["role"], "web")
 
     def test_a_lone_sentinel_is_believed_during_its_failover(self):
         primary = self.answer_on(self.start_redis())

@@ -35,17 +35,27 @@ function readPath(text: string): string {
  */
 export function openEstateStore(
   place: EstatePlace,
-  options: { newIncarnation?: boolean; onMigrate?: (schema: number) => void } = {},
+  {
+    onWarning,
+    ...options
+  }: {
+    newIncarnation?: boolean;
+    onMigrate?: (schema: number) => void;
+    onWarning?: MongoOptions['onWarning'];
+  } = {},
 ): Promise<EstateStore> {
   return place.kind === 'sqlite'
     ? openSqliteStore({ ...place, ...options })
-    : openMongoStore({ ...place, ...options });
+    : openMongoStore({ ...place, ...options, onWarning });
 }
 
 /**
  * Opens the estate read-only. It need not exist yet.
  * @throws ColonnadeError `misconfigured`
  */
-export function openEstateReader(place: EstatePlace): Promise<EstateReader> {
-  return place.kind === 'sqlite' ? openSqliteReader(place) : openMongoReader(place);
+export function openEstateReader(
+  place: EstatePlace,
+  onWarning?: MongoOptions['onWarning'],
+): Promise<EstateReader> {
+  return place.kind === 'sqlite' ? openSqliteReader(place) : openMongoReader({ ...place, onWarning });
 }

@@ -75,7 +75,7 @@ export interface EstateReader extends AsyncDisposable {
 }
 
 /** A database server. `fault` completes a sentence about it, and is null if it works. */
-export type StoreMember = { address: string; fault: string | null };
+export type StoreMember = { address: string; fault: string | null; role?: 'arbiter' | 'router' | undefined };
 
 /** The full interface, used only by pillar-api. */
 export interface EstateStore

@@ -77,6 +77,7 @@ function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore
   return openEstateStore(place, {
     newIncarnation: config.storeRestored,
     onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
+    onWarning: (warning) => logger.warn({}, warning),
   });
 }
 

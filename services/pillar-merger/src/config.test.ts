@@ -58,3 +58,11 @@ test("requiring sealed requests needs a key, and excludes Salt.Box's plain chann
     /cannot be used with SALT_BOX_REDIS_URL/u,
   );
 });
+
+test("Redis's client certificate needs its key, and TLS", () => {
+  const read = (more: Record<string, string>) => () =>
+    readMergerConfig({ STORE_PATH: '/estate', NATS_NKEY_SEED: 'seed', ...more });
+  assert.throws(read({ REDIS_CERT_FILE: '/crt' }), /REDIS_KEY_FILE: is missing/u);
+  assert.throws(read({ REDIS_KEY_FILE: '/key' }), /REDIS_CERT_FILE: is missing/u);
+  assert.throws(read({ REDIS_CERT_FILE: '/crt', REDIS_KEY_FILE: '/key' }), /does not use TLS/u);
+});

@@ -58,6 +58,10 @@ export const mergerSettings = {
   redisCaFile: optionalSetting('REDIS_CA_FILE', filePath, {
     help: 'CA certificate for Redis, used with `rediss://`',
   }),
+  redisCertFile: optionalSetting('REDIS_CERT_FILE', filePath, {
+    help: 'Client certificate for a Redis or Sentinel that requires one',
+  }),
+  redisKeyFile: optionalSetting('REDIS_KEY_FILE', filePath, { help: 'Private key for `REDIS_CERT_FILE`' }),
   bridgeKeyFiles: optionalSetting('BRIDGE_KEY_FILES', listOf(filePath, { min: 1 }), {
     help: 'Comma-separated list of private key files (mode 0600) for sealed requests, with the current key first. `colonnade bridge-key` creates one',
   }),
@@ -107,9 +111,29 @@ export function readMergerConfig(env: Readonly<Record<string, string | undefined
   const config = readConfig(mergerSettings, withStoreUrl(env));
   // With Sentinels, the default REDIS_URL doesn't refer to a real server.
   const bridgeUrl = config.redisSentinels ? env.REDIS_URL : config.redisUrl;
-  const fault = findSealFault(config) ?? findSaltBoxFault(config, bridgeUrl);
+  const fault = findCertificateFault(config) ?? findSealFault(config) ?? findSaltBoxFault(config, bridgeUrl);
   if (fault !== undefined) throw new ColonnadeError('misconfigured', fault);
   return config;
+}
+
+/** Describes the parts of `REDIS_URL` that have no effect. */
+export function listConfigWarnings({ redisUrl }: MergerConfig): string[] {
+  const { pathname, username, password } = new URL(redisUrl);
+  return [
+    !/^\/?0?$/u.test(pathname) &&
+      'REDIS_URL: its database number is ignored, because the bridge always uses database 0; remove it',
+    username + password !== '' &&
+      'REDIS_URL: its user and password are ignored; set REDIS_USER and REDIS_PASSWORD_FILE instead',
+  ].filter((warning) => warning !== false);
+}
+
+function findCertificateFault({ redisUrl, redisCertFile, redisKeyFile }: MergerConfig): string | undefined {
+  if (redisCertFile === undefined)
+    return redisKeyFile && 'REDIS_CERT_FILE: is missing; REDIS_KEY_FILE requires it';
+  if (redisKeyFile === undefined) return 'REDIS_KEY_FILE: is missing; REDIS_CERT_FILE requires it';
+  if (new URL(redisUrl).protocol !== 'rediss:')
+    return 'REDIS_URL: does not use TLS, but REDIS_CERT_FILE is set; begin the URL with rediss://';
+  return undefined;
 }
 
 function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: MergerConfig): string | undefined {

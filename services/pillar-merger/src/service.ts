@@ -39,7 +39,7 @@ import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
 import { compilePillars } from './compile.ts';
-import type { MergerConfig } from './config.ts';
+import { listConfigWarnings, type MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
@@ -65,18 +65,21 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const metrics = createMetrics('pillar-merger');
   const telemetry = createTelemetry(logger, metrics);
   const health = createHealth();
+  const warn = (warning: string): void => logger.warn({}, warning);
+  listConfigWarnings(config).forEach(warn);
 
   await using work = new AsyncDisposableStack();
   const bus = work.use(await connectService('pillar-merger', config, logger, metrics));
   work.use(
     watchFiles(metrics, [
       [config.redisCaFile, checkCaFile],
+      [config.redisCertFile, (file) => checkKeyPair(file, config.redisKeyFile)],
       [config.saltBoxRedisCaFile, checkCaFile],
       [config.storeCaFile, checkCaFile],
       [config.storeCertificateKeyFile, checkKeyPair],
     ]),
   );
-  const reader = work.use(await openEstateReader(placeOf(config)));
+  const reader = work.use(await openEstateReader(placeOf(config), warn));
   const masters = createMasterWatch();
   const estate = createEstateCache({
     reader,
@@ -206,14 +209,20 @@ function listenToSaltBox(
 }
 
 function redisOf(config: MergerConfig): RedisAddress {
-  const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
+  const {
+    redisUrl: url,
+    redisUser: user,
+    redisCaFile: caFile,
+    redisCertFile: certFile,
+    redisKeyFile: keyFile,
+  } = config;
   const sentinels = config.redisSentinels && {
     hosts: config.redisSentinels,
     name: config.redisSentinelName,
     user: config.redisSentinelUser,
     password: config.redisSentinelPassword?.reveal(),
   };
-  return { url, user, password: config.redisPassword?.reveal(), caFile, sentinels };
+  return { url, user, password: config.redisPassword?.reveal(), caFile, certFile, keyFile, sentinels };
 }
 
 function openBridge(
@@ -230,6 +239,7 @@ function openBridge(
 ): Bridge {
   return createBridge({
     redis: redisOf(config),
+    requireSealed: config.requireSealed,
     concurrency: config.concurrency,
     claimIdleMs: config.claimIdleMs,
     backlogMs: config.backlogMs,

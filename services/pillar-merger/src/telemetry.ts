@@ -226,6 +226,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
       usable.set(0);
       logger.error({ reason }, 'bridge does not work with this Redis');
     },
+    warned: (reason: string) => logger.warn({ reason }, 'this Redis needs attention'),
     lost(reason: string) {
       usable.set(0);
       logger.warn({ reason }, 'bridge stopped');

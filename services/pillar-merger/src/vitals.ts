@@ -24,7 +24,7 @@ export function createMergerVitals(config: MergerConfig, readChannels: () => Own
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
   const saltBox = saltBoxUrl.startsWith('rediss:') ? listServers("Salt.Box's Redis", saltBoxUrl, 6379) : [];
   const readRedis = createVitalsReader({
-    certificateFiles: [config.redisCaFile, config.saltBoxRedisCaFile],
+    certificateFiles: [config.redisCaFile, config.redisCertFile, config.saltBoxRedisCaFile],
     servers: [...listRedis(config), ...saltBox],
   });
   const used = new Map<string, { token: MasterToken; atMs: number }>();

@@ -89,6 +89,9 @@ def _read(client, conf, cursor):
         cursor.move("0-0")
     answer = client.execute_command("XREAD", "COUNT", ENTRIES, "BLOCK", conf["budget_ms"], "STREAMS", key, cursor.last)
     if not answer:
+        if not client.execute_command("EXISTS", "colonnade:bridge:alive"):
+            # No merger uses this server. After a failover, a new connection leads to the one that they do use.
+            client.connection_pool.disconnect()
         return [], 0
     seconds, micros = client.execute_command("TIME")
     entries = [(_text(entry), fields) for entry, fields in answer[0][1]]

@@ -5,12 +5,13 @@ type Observer = Pick<Vitals, 'host' | 'members'>;
 const REMOVE_FROM_SENTINELS = 'If you removed it permanently, run "SENTINEL RESET *" on each Sentinel.';
 const ADVICE: Readonly<Record<string, string>> = {
   MongoDB: 'Without a majority of the members, writes and merges stop.',
+  router: 'Without a router, writes and merges stop.',
   Redis: `If the primary fails and no replica can take over, Salt gets no pillars. ${REMOVE_FROM_SENTINELS}`,
   Sentinel: 'Without a majority of the Sentinels, a failed Redis is not replaced.',
 };
 
-/** One member, with the hosts that see it working and those that see its `fault`. */
-type Views = Member & { working: string[]; failing: string[] };
+/** One member, with the hosts that see it working and those that see its `fault`. Releases up to 0.5.0 send no `role`. */
+type Views = Member & { role: string | undefined; working: string[]; failing: string[] };
 
 function collectViews(vitals: readonly Observer[]): Views[] {
   const all = vitals.flatMap(({ host, members = [] }) => members.map((member) => ({ host, member })));
@@ -20,6 +21,7 @@ function collectViews(vitals: readonly Observer[]): Views[] {
     const hostsOf = (some: typeof views) => [...new Set(some.map(({ host }) => host))].sort();
     return {
       ...((faults[0] ?? views[0])?.member as Member),
+      role: views.find(({ member }) => member.role !== undefined)?.member.role,
       working: hostsOf(views.filter(({ member }) => member.fault === null)),
       failing: hostsOf(faults),
     };
@@ -48,9 +50,12 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
     const { kind, address, fault } = member;
     const peers = members.filter((one) => one.kind === kind);
     if (fault === null || (kind === 'MongoDB' && peers.length === 1)) return [];
-    const working = peers.filter(works).length;
-    // Redis needs no majority, and its list can include replicas that were removed long ago.
-    const tooFew = kind === 'Redis' ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
+    // An arbiter raises the majority that a write needs, but cannot confirm one.
+    const holders = peers.filter(({ role }) => role !== 'arbiter');
+    const working = holders.filter(works).length;
+    const isRouter = member.role === 'router';
+    // Routers and Redis need no majority, and Redis's list can include replicas that were removed long ago.
+    const tooFew = kind === 'Redis' || isRouter ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
     const remedy =
       member.working.length === 0
         ? 'Check its log and its disk, then start it, or restart it if it is frozen.'
@@ -58,7 +63,12 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
     const problem = {
       urgency: working > tooFew ? 'soon' : 'now',
       title: `The ${kind} member ${address} ${fault}`,
-      detail: [`Working members: ${working} of ${peers.length}.`, remedy, !works(member) && ADVICE[kind]]
+      detail: [
+        `Working members: ${working} of ${peers.length}.`,
+        holders.length < peers.length && 'An arbiter does not count, because it holds no data.',
+        remedy,
+        !works(member) && ADVICE[isRouter ? 'router' : kind],
+      ]
         .filter(Boolean)
         .join(' '),
     } as const;

@@ -8,6 +8,7 @@ export const ADOPT_OPTIONS = {
   'password-file': { value: 'FILE', help: 'file (0600) with the user’s password' },
   'auth-database': { value: 'NAME', help: 'database in which the user is defined (default: admin)' },
   'ca-file': { value: 'FILE', help: 'CA certificate for MongoDB; turns on TLS' },
+  'certificate-key-file': { value: 'FILE', help: 'PEM file with a client certificate and key for MongoDB' },
   'leave-out': {
     help: 'skip documents that do not fit; with --store, the source must not be the estate’s own collection',
   },

@@ -9,7 +9,10 @@ import { readPrivate } from './profiles.ts';
 export async function readPlace(
   option: string,
   url: string,
-  options: Record<'user' | 'password-file' | 'auth-database' | 'ca-file', string | undefined>,
+  options: Record<
+    'user' | 'password-file' | 'auth-database' | 'ca-file' | 'certificate-key-file',
+    string | undefined
+  >,
 ): Promise<EstatePlace> {
   const { user, 'password-file': passwordFile, 'auth-database': authDatabase, 'ca-file': caFile } = options;
   if (/^mongodb.*@/su.test(url))
@@ -22,7 +25,9 @@ export async function readPlace(
     passwordFile === undefined ? undefined : readPrivate(passwordFile, 'the password file')?.trimEnd();
   if (passwordFile !== undefined && password === undefined)
     throw usageError(`${passwordFile} does not exist`);
-  return { ...place, user, password, authDatabase, ...(caFile === undefined ? {} : { tls: { caFile } }) };
+  const certificateKeyFile = options['certificate-key-file'];
+  const isTls = caFile !== undefined || certificateKeyFile !== undefined;
+  return { ...place, user, password, authDatabase, ...(isTls && { tls: { caFile, certificateKeyFile } }) };
 }
 
 async function tryParse(option: string, url: string): Promise<EstatePlace> {

@@ -23,6 +23,10 @@ export const STORES = [
       'to-password-file': { value: 'FILE', help: 'file (0600) with that user’s password' },
       'auth-database': { value: 'NAME', help: 'database in which the users are defined (default: admin)' },
       'ca-file': { value: 'FILE', help: 'CA certificate for MongoDB; turns on TLS' },
+      'certificate-key-file': {
+        value: 'FILE',
+        help: 'PEM file with a client certificate and key for MongoDB',
+      },
     },
     examples: [
       [

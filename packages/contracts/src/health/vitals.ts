@@ -44,7 +44,7 @@ export const zVitals = z.object({
   /** The failing checks of a process that is not ready, and how long each has been failing. */
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
-  members: z.array(zMember).optional(),
+  members: z.array(zMember.extend({ role: z.string().optional() })).optional(),
   /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */

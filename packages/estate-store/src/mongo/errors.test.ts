@@ -17,6 +17,13 @@ const brokenBulk = new MongoBulkWriteError(new MongoNetworkError('connection clo
 const server = (code: number, more: object = {}) =>
   new MongoServerError({ message: 'E11000 dup key: { name: "a secret name" }', code, ...more });
 
+test("tells Atlas's errors apart by their text, because they share a code", () => {
+  const explain = (message: string) => toMongoStoreError(server(8000, { message })).message;
+  assert.match(explain('bad auth : authentication failed'), /password/u);
+  assert.match(explain('user is not allowed to do action [find] on [db.pillars]'), /lacks a privilege/u);
+  assert.match(explain('anything else'), /its console/u);
+});
+
 test('converts anything thrown into a ColonnadeError', () => {
   const cases: readonly (readonly [unknown, ErrorCode])[] = [
     [server(112), 'unavailable'],

@@ -1,6 +1,10 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import { MongoError, MongoNetworkError, MongoServerError } from 'mongodb';
 
+const UNAUTHORIZED = 13;
+const AUTHENTICATION_FAILED = 18;
+/** Atlas's proxy gives all of its own errors this code. */
+const ATLAS_ERROR = 8000;
 const DUPLICATE_KEY = 11000;
 const WRITE_CONFLICT = 112;
 const LOCK_TIMEOUT = 24;
@@ -21,8 +25,18 @@ export const TOO_MUCH =
 
 /** Server error codes (from MongoDB's error_codes.yml) that a retry cannot fix, and the errors that they map to. */
 const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
-  [13, { code: 'misconfigured', message: 'the MongoDB user lacks a privilege: check its role' }],
-  [18, { code: 'misconfigured', message: 'the database rejected the user name or password' }],
+  [UNAUTHORIZED, { code: 'misconfigured', message: 'the MongoDB user lacks a privilege: check its role' }],
+  [
+    ATLAS_ERROR,
+    {
+      code: 'misconfigured',
+      message: "Atlas refused the operation: check the cluster's limits and the user in its console",
+    },
+  ],
+  [
+    AUTHENTICATION_FAILED,
+    { code: 'misconfigured', message: 'the database rejected the user name or password' },
+  ],
   [73, { code: 'misconfigured', message: 'the database or collection name is invalid' }],
   [85, { code: 'misconfigured', message: OTHER_INDEX }],
   [86, { code: 'misconfigured', message: OTHER_INDEX }],
@@ -135,7 +149,28 @@ export function duplicateKeyFields(thrown: unknown): readonly string[] | undefin
 
 /** On collections that preserve number types, the driver returns the code as an Int32. */
 function codeOf(thrown: unknown): number {
-  return thrown instanceof MongoServerError ? Number(thrown.code) : Number.NaN;
+  if (!(thrown instanceof MongoServerError)) return Number.NaN;
+  const code = Number(thrown.code);
+  if (code !== ATLAS_ERROR) return code;
+  if (/bad auth|authentication failed/iu.test(thrown.message)) return AUTHENTICATION_FAILED;
+  return thrown.message.includes('not allowed to do action') ? UNAUTHORIZED : code;
+}
+
+export const isUnauthorized = (thrown: unknown): boolean => codeOf(thrown) === UNAUTHORIZED;
+
+export const isLoginRefused = (thrown: unknown): boolean => codeOf(thrown) === AUTHENTICATION_FAILED;
+
+/** Waits for a client to connect, and gives Atlas's refusal the code that MongoDB's own would have. */
+export async function atLogin(connecting: Promise<unknown>): Promise<void> {
+  await connecting.catch((thrown: unknown) => {
+    throw codeOf(thrown) === ATLAS_ERROR ? new MongoServerError({ code: AUTHENTICATION_FAILED }) : thrown;
+  });
+}
+
+/** Handles the failure of an optional command, which a role or a hosted server may not allow. */
+export function ignoreRefusal(thrown: unknown): undefined {
+  if (thrown instanceof MongoServerError) return undefined;
+  throw thrown;
 }
 
 const OUTDATED = Symbol('outdated');

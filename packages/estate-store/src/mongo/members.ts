@@ -7,13 +7,24 @@ import type { StoreMember } from '../port.ts';
  */
 export function watchMembers(client: MongoClient): () => StoreMember[] {
   let servers: ServerDescription[] = [];
+  // A server that is down has no type, so its role comes from the others, or from when it last answered.
+  const roles = new Map<string, StoreMember['role']>();
   client.on('topologyDescriptionChanged', ({ newDescription }) => {
     servers = [...newDescription.servers.values()];
+    for (const { address, type } of servers) {
+      if (newDescription.type === 'Sharded') roles.set(address, 'router');
+      else if (servers.some(({ arbiters }) => arbiters.includes(address))) roles.set(address, 'arbiter');
+      else if (type !== 'Unknown') roles.delete(address);
+    }
   });
   return () =>
     servers
       .filter(({ type, error }) => type !== 'Unknown' || error)
-      .map(({ address, type }) => ({ address, fault: FAULTS[type] ?? null }));
+      .map(({ address, type }) => ({
+        address,
+        fault: FAULTS[type] ?? null,
+        ...(roles.has(address) && { role: roles.get(address) }),
+      }));
 }
 
 const FAULTS: Partial<Record<ServerDescription['type'], string>> = {

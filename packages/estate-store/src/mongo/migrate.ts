@@ -6,6 +6,7 @@ import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { checkNotNewer } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
+import { findForeignUse } from './ownership.ts';
 import { addCollections, addEvidence, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 import type { Group } from './transaction.ts';
 
@@ -53,7 +54,7 @@ async function runMigrations(connection: Connection, options: MigrateOptions): P
  * @throws ColonnadeError `misconfigured`
  */
 async function readSchemaVersion(connection: Connection, options: MigrateOptions): Promise<number> {
-  const { meta, pillars } = connection.tables;
+  const { meta } = connection.tables;
   const found = await meta.find({}, { hint: INDEX.id, ...connection.limit }).toArray();
   if (found.some(({ _id }) => _id === 'copy')) {
     throw new ColonnadeError('misconfigured', 'a copy into this database did not finish: copy again');
@@ -63,11 +64,9 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
     checkNotNewer(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
-  const foreign = options.overForeignPillars
-    ? null
-    : await pillars.findOne({}, { hint: INDEX.id, ...connection.limit });
-  if (foreign === null) return 0;
-  throw new ColonnadeError('misconfigured', "the database holds another program's pillars: adopt them first");
+  const foreign = await findForeignUse(connection, options.overForeignPillars);
+  if (foreign === undefined) return 0;
+  throw new ColonnadeError('misconfigured', foreign);
 }
 
 /** Invalidates all caches and leases from before a restore. */

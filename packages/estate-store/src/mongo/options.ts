@@ -23,6 +23,8 @@ export type MongoOptions = {
   selectTimeoutMs?: number | undefined;
   /** How long one operation may take on the server. */
   operationTimeoutMs?: number | undefined;
+  /** Called for each problem with the server that the store can work with. */
+  onWarning?: ((warning: string) => void) | undefined;
   /** Called with every command before it is sent; for tests and traces. */
   onCommand?: ((event: CommandStartedEvent) => void) | undefined;
 };
@@ -35,12 +37,13 @@ const POOL_SIZE = 50;
 /** Writes must be durable on a majority. No URL option may weaken this. */
 export const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATION_TIMEOUT_MS } as const;
 
+/** `ssl` is the old name of `tls`. */
 const URL_OPTIONS: ReadonlySet<string> = new Set([
-  ...['replicaset', 'authsource', 'authmechanism', 'tls', 'directconnection', 'compressors'],
+  ...['replicaset', 'authsource', 'authmechanism', 'tls', 'ssl', 'directconnection', 'compressors'],
   ...['srvmaxhosts', 'srvservicename', 'appname'],
 ]);
 
-/** Options that a URL may set only to the value that is enforced anyway. `ssl` is the old name of `tls`. */
+/** Options that a URL may set only to the value that is enforced anyway. */
 const URL_VALUES: ReadonlyMap<string, string> = new Map([
   ['w', 'majority'],
   ['journal', 'true'],
@@ -48,7 +51,6 @@ const URL_VALUES: ReadonlyMap<string, string> = new Map([
   ['retryreads', 'true'],
   ['readpreference', 'primary'],
   ['readconcernlevel', 'majority'],
-  ['ssl', 'true'],
 ]);
 
 /**
@@ -59,6 +61,12 @@ export function clientOptions(options: MongoOptions): MongoClientOptions {
   const inUrl = readUrlOptions(options.url);
   if (!/^[A-Za-z0-9_-]{1,63}$/u.test(options.database)) {
     throw new ColonnadeError('misconfigured', 'a database name must be 1–63 characters from A–Z a–z 0–9 _ -');
+  }
+  if (options.tls !== undefined && (inUrl.get('tls') ?? inUrl.get('ssl')) === 'false') {
+    throw new ColonnadeError(
+      'misconfigured',
+      'the MongoDB URL turns TLS off, but a CA or client certificate is set: remove one of them',
+    );
   }
   const operationMs = options.operationTimeoutMs ?? OPERATION_TIMEOUT_MS;
   return {

@@ -3,7 +3,7 @@ import type { Collection, CreateIndexesOptions, Db, Document, IndexSpecification
 import { kidOf } from '../rules/key-use.ts';
 import { masterOf } from '../rules/pillar-target.ts';
 import type { Tables } from './connection.ts';
-import { OTHER_INDEX } from './errors.ts';
+import { isUnauthorized, OTHER_INDEX } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
 import { EVIDENCE_TABLES, isEvidence, TABLE_NAMES } from './table-names.ts';
 
@@ -129,8 +129,6 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
-const UNAUTHORIZED = 13;
-
 /**
  * Creates the collections added after schema 7, and checks that they are accessible. Otherwise every change to a minion
  * would fail later.
@@ -151,7 +149,7 @@ export async function addCollections(db: Db): Promise<void> {
       await ensureCollection(db, table);
       await db.collection(name).findOne({ _id: '' as never });
     } catch (thrown) {
-      if (Number((thrown as { code?: unknown }).code) !== UNAUTHORIZED) throw thrown;
+      if (!isUnauthorized(thrown)) throw thrown;
       const how = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
       throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${how}`);
     }
@@ -172,7 +170,7 @@ export async function addEvidence(db: Db): Promise<boolean> {
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
     return true;
   } catch (thrown) {
-    if (Number((thrown as { code?: unknown }).code) !== UNAUTHORIZED) throw thrown;
+    if (!isUnauthorized(thrown)) throw thrown;
     return false;
   }
 }
@@ -249,6 +247,14 @@ async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Pr
   const found = all.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
   if (found === undefined) await collection.createIndex(keys as IndexSpecification, options);
   else if (!isSame(found, options)) throw new ColonnadeError('misconfigured', OTHER_INDEX);
+}
+
+/** Whether an index on `pillars` would keep the first migration from creating one of ours. */
+export function conflictsWithOurs(found: FoundIndex): boolean {
+  return FIRST_INDEXES.some(
+    ({ table, keys, options = {} }) =>
+      table === 'pillars' && JSON.stringify(found.key) === JSON.stringify(keys) && !isSame(found, options),
+  );
 }
 
 function isSame(found: FoundIndex, options: CreateIndexesOptions): boolean {

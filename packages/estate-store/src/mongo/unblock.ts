@@ -1,6 +1,7 @@
 import { startJob } from '@colonnade/service-kit/jobs';
 import { type ClientSession, UUID } from 'mongodb';
 import type { Connection } from './connection.ts';
+import { ignoreRefusal } from './errors.ts';
 
 /**
  * A process that is killed during a transaction leaves it open. The server aborts it after a minute
@@ -56,8 +57,10 @@ export function createWriterEntry({ db, tables, limit }: Connection, session: Cl
         .filter(({ held_until: until }) => until === undefined || until.getTime() <= now)
         .map(({ _id }) => toUuid(_id))
         .filter((id) => !id.equals(own));
-      // A user may always kill their own sessions, and all writers connect as the same user.
-      if (others.length > 0) await db.command({ killSessions: others.map((id) => ({ id })) });
+      // A user may kill their own sessions, and all writers connect as the same user. Where a provider has disabled the
+      // command, the write keeps waiting for the other transaction to end.
+      if (others.length > 0)
+        await db.command({ killSessions: others.map((id) => ({ id })) }).catch(ignoreRefusal);
     },
     async remove() {
       await tables.writers.deleteOne({ _id: own }, limit);

@@ -16,6 +16,7 @@ import { createWitness } from './witness.ts';
 
 type BridgeOptions = Answering & {
   redis: RedisAddress;
+  requireSealed: boolean;
   /** The maximum number of requests handled at once. */
   concurrency: number;
   claimIdleMs: number;
@@ -74,6 +75,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     consumer,
     listMasters,
     events,
+    requireSealed: options.requireSealed,
     wake: options.wakeSession,
   });
   const backlog = createBacklog();

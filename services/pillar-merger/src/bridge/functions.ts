@@ -17,6 +17,35 @@ const LIBRARIES = ['./replies.lua', './bridge-functions.lua'].map((file) =>
 );
 const FN_FORGET = 'colonnade_bridge_forget';
 
+/** The library of each of our functions. */
+const OWNERS: ReadonlyMap<string, string> = new Map(
+  LIBRARIES.flatMap((code) =>
+    Array.from(
+      code.matchAll(/(?<=function_name = ')\w+/gu),
+      ([name]) => [name, String(/name=(\w+)/u.exec(code)?.[1])] as const,
+    ),
+  ),
+);
+
+const fieldOf = (flat: readonly unknown[], name: string): unknown => flat[flat.indexOf(name) + 1];
+
+/**
+ * Describes the libraries that ours would replace or collide with. One that has our name and any of our functions comes
+ * from some release of Colonnade.
+ */
+export async function findLibraryConflicts(redis: Redis): Promise<string[]> {
+  const fix = 'rename it, or give the bridge another Redis';
+  return ((await redis.function('LIST')) as unknown[][]).flatMap((library) => {
+    const name = String(fieldOf(library, 'library_name'));
+    const ours = (fieldOf(library, 'functions') as unknown[][])
+      .map((one) => String(fieldOf(one, 'name')).toLowerCase())
+      .filter((one) => OWNERS.has(one));
+    if ([...OWNERS.values()].includes(name))
+      return ours.length > 0 ? [] : `the function library ${name} belongs to another application: ${fix}`;
+    return ours.map((one) => `the library ${name} already has a function ${one}: ${fix}`);
+  });
+}
+
 /** Loads the bridge's functions into Redis, which loses them when it restarts. */
 export async function loadFunctions(redis: Redis): Promise<void> {
   for (const library of LIBRARIES) await redis.function('LOAD', 'REPLACE', library);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Redis } from 'ioredis';
 import { createVerdict } from '../verdict.ts';
-import { checkRedis } from './redis.ts';
+import { checkRedis } from './check-redis.ts';
 
 const RIGHT = {
   save: '',
@@ -18,12 +18,16 @@ const RIGHT = {
 function serverWith(settings: Readonly<Record<string, string>>, mode = 'redis_mode:standalone'): Redis {
   return {
     info: async () => `redis_version:7.2.4\r\n${mode}\r\n`,
+    function: async () => [],
     config: async (_get: 'GET', ...names: string[]) =>
       Object.entries(settings)
         .filter(([name]) => names.includes(name))
         .flat(),
   } as unknown as Redis;
 }
+
+const faultsOf = async (redis: Redis): Promise<string> =>
+  (await checkRedis(redis, { requireSealed: false, probesCommands: false })).faults.join();
 
 test('a fault counts as lasting only after 15 seconds without a success, whatever its reasons', (t) => {
   let nowMs = 0;
@@ -46,15 +50,15 @@ test('a fault counts as lasting only after 15 seconds without a success, whateve
 
 test('rejects a Valkey that logs large commands, and accepts a Redis without that log', async () => {
   const log = 'commandlog-request-larger-than';
-  await checkRedis(serverWith(RIGHT));
-  await checkRedis(serverWith({ ...RIGHT, [log]: '-1' }));
-  await assert.rejects(checkRedis(serverWith({ ...RIGHT, [log]: '1048576' })), {
-    code: 'misconfigured',
-    message: /commandlog-request-larger-than is "1048576" and must be "-1"/u,
-  });
+  assert.equal(await faultsOf(serverWith(RIGHT)), '');
+  assert.equal(await faultsOf(serverWith({ ...RIGHT, [log]: '-1' })), '');
+  assert.equal(
+    await faultsOf(serverWith({ ...RIGHT, [log]: '1048576' })),
+    `${log} is "1048576" and must be "-1"`,
+  );
 });
 
 test('rejects cluster mode, which Redis and Valkey report under different names', async () => {
   for (const mode of ['redis_mode:cluster', 'server_mode:cluster'])
-    await assert.rejects(checkRedis(serverWith(RIGHT, mode)), { message: /cluster mode/u }, mode);
+    assert.match(await faultsOf(serverWith(RIGHT, mode)), /cluster mode/u);
 });

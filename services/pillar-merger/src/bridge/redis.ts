@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { Redis, type RedisOptions } from 'ioredis';
 
 export type RedisAddress = {
@@ -21,6 +22,9 @@ export type RedisAddress = {
   password: string | undefined;
   /** A PEM file with the server's CA. Defaults to the system's trusted CAs. */
   caFile: string | undefined;
+  /** PEM files with a client certificate and its key, for Redis and the Sentinels. */
+  certFile?: string | undefined;
+  keyFile?: string | undefined;
   /** The name to expect in the server's certificate. Defaults to the host in `url`. */
   serverName?: string | undefined;
 };
@@ -29,7 +33,11 @@ export type RedisAddress = {
 const COMMAND_TIMEOUT_MS = 2000;
 /** This is short because the client keeps trying the lost host's Sentinel and Redis during a failover. */
 const SEARCH_TIMEOUT_MS = 1000;
+const REPLICA_PAUSE_MS = 500;
 const RECONNECT: Backoff = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
+
+/** A connection emits this just before it leaves a server that turned out to be a replica. */
+export const ON_REPLICA_EVENT = 'replica';
 
 /**
  * Creates an unopened connection that reconnects indefinitely. Commands fail immediately while it is down, because a
@@ -40,7 +48,8 @@ export function createRedis(
   use: 'reader' | 'commands' | 'subscriber',
   name: string,
 ): Redis {
-  const redis = new Redis({
+  let pauseMs = 0;
+  const redis: Redis = new Redis({
     ...whereIs(address),
     ...(address.user === undefined ? {} : { username: address.user }),
     ...(address.password === undefined ? {} : { password: address.password }),
@@ -59,7 +68,19 @@ export function createRedis(
     ...(use !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
     // A command timeout leaves the socket open, and the client only looks for a new primary once the socket closes.
     socketTimeout: 2 * COMMAND_TIMEOUT_MS,
-    retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
+    // A demoted primary keeps its clients, but a new connection may lead to its successor.
+    reconnectOnError(error) {
+      if (!isReplicaError(error)) return false;
+      redis.emit(ON_REPLICA_EVENT);
+      // Connecting succeeds, so the backoff would never grow while the address leads to a replica.
+      if (address.sentinels === undefined) pauseMs = REPLICA_PAUSE_MS;
+      return true;
+    },
+    retryStrategy(attempt) {
+      const waitMs = pauseMs || backoffMs(attempt, RECONNECT);
+      pauseMs = 0;
+      return waitMs;
+    },
   });
   // When client buffers together exceed their limit, Redis disconnects the largest client. Opt out, so that it drops
   // the master that is flooding it and not the merger.
@@ -85,17 +106,18 @@ export function createSentinel(address: RedisAddress, where: { host: string; por
   });
 }
 
-function whereIs({ url, sentinels, caFile, serverName }: RedisAddress): RedisOptions {
+function whereIs(address: RedisAddress): RedisOptions {
+  const { url, sentinels, serverName } = address;
   const { hostname: host, port, protocol } = new URL(url);
   const isTls = protocol === 'rediss:';
   if (sentinels === undefined) {
     return {
       host,
       port: Number(port || 6379),
-      ...(isTls ? { tls: tlsOptions(caFile, serverName ?? host) } : {}),
+      ...(isTls ? { tls: tlsOptions(address, serverName ?? host) } : {}),
     };
   }
-  const tls = tlsOptions(caFile);
+  const tls = tlsOptions(address);
   return {
     sentinels: [...sentinels.hosts],
     name: sentinels.name,
@@ -105,28 +127,49 @@ function whereIs({ url, sentinels, caFile, serverName }: RedisAddress): RedisOpt
     sentinelCommandTimeout: COMMAND_TIMEOUT_MS,
     connectTimeout: SEARCH_TIMEOUT_MS,
     ...(isTls ? { tls, sentinelTLS: tls, enableTLSForSentinelMode: true } : {}),
-    // The primary has been demoted, so ask the Sentinels again.
-    reconnectOnError: (error) => error.message.startsWith('READONLY'),
   };
 }
 
 /** An IP address cannot be sent as a server name, but the certificate is still checked against it. */
-function tlsOptions(caFile: string | undefined, host = ''): ConnectionOptions {
-  return Object.defineProperties(host !== '' && isIP(host) === 0 ? { servername: host } : {}, {
-    ...(caFile === undefined ? {} : { ca: { get: rereadOnUse(caFile), enumerable: true } }),
+function tlsOptions({ caFile, certFile, keyFile }: RedisAddress, host = ''): ConnectionOptions {
+  const options: ConnectionOptions = host !== '' && isIP(host) === 0 ? { servername: host } : {};
+  const define = (name: keyof ConnectionOptions, get: () => Buffer) =>
+    Object.defineProperty(options, name, { get, enumerable: true });
+  if (caFile !== undefined)
+    define(
+      'ca',
+      rereadOnUse(() => readFileSync(caFile)),
+    );
+  if (certFile === undefined || keyFile === undefined) return options;
+  // The client reads `cert` first, so `key` always comes from the same pair.
+  const readPair = rereadOnUse(() => readKeyPair(certFile, keyFile));
+  let pair = readPair();
+  define('cert', () => {
+    pair = readPair();
+    return pair.cert;
   });
+  return define('key', () => pair.key);
+}
+
+/** @throws ColonnadeError `misconfigured` */
+function readKeyPair(certFile: string, keyFile: string): { cert: Buffer; key: Buffer } {
+  checkKeyPair(certFile, keyFile);
+  const pair = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
+  // A file may have been replaced since the check.
+  createSecureContext(pair);
+  return pair;
 }
 
 /**
- * Returns a function that rereads the CA file. The client copies its options for each connection, so a new CA takes
- * effect without a restart. The function must not throw if the file is briefly missing, because that would close the
+ * Returns a function that rereads TLS files. The client copies its options for each connection, so new files take
+ * effect without a restart. The function must not throw while a file is being replaced, because that would close the
  * client.
  */
-function rereadOnUse(file: string): () => Buffer {
-  let last = readFileSync(file);
+function rereadOnUse<T>(read: () => T): () => T {
+  let last = read();
   return () => {
     try {
-      last = readFileSync(file);
+      last = read();
     } catch {
       // The previous content may still work.
     }
@@ -146,6 +189,10 @@ export function fromRedisError(thrown: unknown): ColonnadeError {
   return new ColonnadeError('redis_unavailable', `Redis: ${message.slice(0, 200)}`);
 }
 
+export function isReplicaError(thrown: unknown): boolean {
+  return thrown instanceof Error && /^(?:READONLY|MASTERDOWN) /u.test(thrown.message);
+}
+
 export function isNoGroup(thrown: unknown): boolean {
   return thrown instanceof Error && thrown.message.startsWith('NOGROUP');
 }
@@ -163,52 +210,4 @@ export function claimBuffers(redis: Redis, ...args: readonly (string | number)[]
   return (redis as Redis & { xclaimBuffer(...args: readonly unknown[]): Promise<unknown> }).xclaimBuffer(
     ...args,
   );
-}
-
-/** The Redis settings that keep plaintext off the disk and out of logs, and prevent requests from being evicted. */
-const REQUIRED: Readonly<Record<string, string>> = {
-  save: '',
-  appendonly: 'no',
-  'maxmemory-policy': 'noeviction',
-  'repl-diskless-sync': 'yes',
-  'crash-log-enabled': 'no',
-  'crash-memcheck-enabled': 'no',
-  // The slow log stores the arguments of commands.
-  'slowlog-log-slower-than': '-1',
-};
-/** Valkey 8.1 and later have these extra logs, which store the beginning of each argument. */
-const REQUIRED_WHERE_KNOWN: Readonly<Record<string, string>> = { 'commandlog-request-larger-than': '-1' };
-const MIN_MAJOR = 7;
-
-/**
- * Checks Redis's version and configuration.
- * @throws ColonnadeError `misconfigured`, naming every wrong setting and its required value
- */
-export async function checkRedis(redis: Redis): Promise<void> {
-  const faults = [...(await checkVersion(redis)), ...(await checkSettings(redis))];
-  if (faults.length > 0) {
-    throw new ColonnadeError('misconfigured', `this Redis is not safe for secrets: ${faults.join('; ')}`);
-  }
-}
-
-async function checkVersion(redis: Redis): Promise<readonly string[]> {
-  const info = await redis.info('server');
-  const version = /redis_version:(\d+)/u.exec(info)?.[1];
-  if (Number(version) < MIN_MAJOR) return [`it is version ${version}, but 7.0 or later is required`];
-  // Valkey calls the field `server_mode`.
-  return /(?:redis|server)_mode:cluster/u.test(info)
-    ? ['it runs in cluster mode, which the bridge does not support']
-    : [];
-}
-
-async function checkSettings(redis: Redis): Promise<readonly string[]> {
-  const names = Object.keys({ ...REQUIRED, ...REQUIRED_WHERE_KNOWN });
-  const flat = (await redis.config('GET', ...names)) as string[];
-  const actual = new Map<string, string>();
-  for (let i = 0; i + 1 < flat.length; i += 2) actual.set(flat[i] as string, flat[i + 1] as string);
-  const known = Object.entries(REQUIRED_WHERE_KNOWN).filter(([name]) => actual.has(name));
-  return [...Object.entries(REQUIRED), ...known].flatMap(([name, wanted]) => {
-    const value = actual.get(name);
-    return value === wanted ? [] : [`${name} is "${value ?? 'hidden'}" and must be "${wanted}"`];
-  });
 }

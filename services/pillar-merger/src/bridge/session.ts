@@ -1,9 +1,10 @@
-import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
+import { BRIDGE_ALIVE_KEY, ColonnadeError } from '@colonnade/contracts';
 import { within } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import { createVerdict } from '../verdict.ts';
+import { checkRedis } from './check-redis.ts';
 import { loadFunctions } from './functions.ts';
-import { checkRedis, fromRedisError } from './redis.ts';
+import { fromRedisError, isReplicaError, ON_REPLICA_EVENT } from './redis.ts';
 import type { Streams } from './streams.ts';
 
 /** Tracks whether the bridge can use the Redis that it is connected to. */
@@ -29,6 +30,8 @@ export type Session = Disposable & {
 
 export type SessionEvents = {
   refused(reason: string): void;
+  /** Called once for each problem that the bridge can work with. */
+  warned(reason: string): void;
   prepared(): void;
   lost(reason: string): void;
 };
@@ -37,6 +40,7 @@ type SessionOptions = {
   commands: Redis;
   streams: Streams;
   consumer: string;
+  requireSealed: boolean;
   listMasters: () => Promise<readonly string[]>;
   events: SessionEvents;
   /** Wakes the job that calls `beat`. */
@@ -53,12 +57,17 @@ const RECHECK_MS = 30_000;
  */
 const RELIST_MS = 1000;
 
+const ON_REPLICA =
+  'this Redis is a read-only replica: unless a failover is under way, point REDIS_URL at the primary, or check REDIS_SENTINELS';
+
 /**
  * Prepares each connection by checking settings and creating functions and groups before anything is read. It also
  * signals that a merger is alive, and keeps checking a misconfigured Redis.
  */
 export function createSession(options: SessionOptions): Session {
-  const { commands, events, wake } = options;
+  const { commands, events, wake, requireSealed } = options;
+  const warned = new Set<string>();
+  let isLeavingReplica = false;
   const verdict = createVerdict(events.prepared);
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let clock = { redisMs: Date.now(), atMs: performance.now() };
@@ -69,7 +78,14 @@ export function createSession(options: SessionOptions): Session {
   };
   const relist = () => within(options.listMasters(), RELIST_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
-    await checkRedis(commands);
+    const probesCommands = verdict.fault() !== undefined;
+    const { faults, warnings } = await checkRedis(commands, { requireSealed, probesCommands });
+    for (const warning of new Set(warnings).difference(warned)) {
+      warned.add(warning);
+      events.warned(warning);
+    }
+    if (faults.length > 0)
+      throw new ColonnadeError('misconfigured', `this Redis cannot be used: ${faults.join('; ')}`);
     await loadFunctions(commands);
     await updateStreams(options.streams.masters.length === 0 ? options : { ...options, listMasters: relist });
     checkedAtMs = performance.now();
@@ -81,10 +97,19 @@ export function createSession(options: SessionOptions): Session {
       clock = await showLife(options);
       verdict.succeed();
     } catch (thrown) {
-      fail(fromRedisError(thrown).message, events.refused);
+      fail(
+        isLeavingReplica || isReplicaError(thrown) ? ON_REPLICA : fromRedisError(thrown).message,
+        events.refused,
+      );
     }
   };
-  const closed = () => fail('not connected', events.lost);
+  const closed = () => {
+    fail(isLeavingReplica ? ON_REPLICA : 'not connected', events.lost);
+    isLeavingReplica = false;
+  };
+  commands.on(ON_REPLICA_EVENT, () => {
+    isLeavingReplica = true;
+  });
   commands.on('ready', wake);
   commands.on('close', closed);
 

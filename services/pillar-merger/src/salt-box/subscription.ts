@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { BRIDGE_EVENT, type OwnVitals } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
-import { fromRedisError } from '../bridge/redis.ts';
+import { fromRedisError, ON_REPLICA_EVENT } from '../bridge/redis.ts';
 import { createVerdict } from '../verdict.ts';
 import type { Claims } from './claims.ts';
 
@@ -60,6 +60,13 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
     connection.on('ready', wake);
     connection.connect().catch(() => {});
   }
+  // This changes nothing, but unlike a ping it fails on a replica.
+  const tryWriting = () => commands.set('colonnade:salt-box:probe', '', 'XX');
+  // A subscriber cannot tell that its server was demoted, so it reconnects once the other connection can write again.
+  let wasOnReplica = false;
+  commands.on(ON_REPLICA_EVENT, () => {
+    wasOnReplica = true;
+  });
   return {
     async beat() {
       if (!isOpen || connections.some(({ status }) => status !== 'ready')) return;
@@ -67,8 +74,13 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
         // Test the permissions by publishing an empty reply to a random channel, which needs the same permissions as a
         // real reply.
         if (verdict.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
+        if (wasOnReplica) {
+          await tryWriting();
+          wasOnReplica = false;
+          return subscriber.disconnect(isOpen);
+        }
         // Subscribing again changes nothing, and so serves as a ping.
-        await Promise.all([commands.ping(), subscriber.subscribe(BRIDGE_EVENT)]);
+        await Promise.all([tryWriting(), subscriber.subscribe(BRIDGE_EVENT)]);
         verdict.succeed();
         await count();
       } catch (thrown) {

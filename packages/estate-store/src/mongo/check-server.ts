@@ -1,0 +1,62 @@
+// Checks a MongoDB's version, topology and limits, and the user's privileges, before the first operation.
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Db, Document } from 'mongodb';
+import { atLogin, ignoreRefusal } from './errors.ts';
+import type { MongoOptions } from './options.ts';
+import { readPrivileges } from './privileges.ts';
+import type { RoleCommand } from './roles.ts';
+
+/** MongoDB 5.0, which allows `$` in the names of nested fields. */
+const MIN_WIRE_VERSION = 13;
+const DOCUMENT_BYTES = 16 * 1024 * 1024;
+
+/**
+ * @param role the privileges to warn about. Their lack is not an error, because earlier releases' roles still work
+ * @throws ColonnadeError `misconfigured` with every fault; or the driver's error
+ */
+export async function checkServer(db: Db, options: MongoOptions, role?: RoleCommand): Promise<void> {
+  // The driver connects automatically only once, so it would stay closed if the server was down at first use.
+  await atLogin(db.client.connect());
+  const hello = await db.command({ hello: 1 });
+  const { onWarning, user } = options;
+  if (onWarning !== undefined) {
+    const lacks = role && user ? await checkPrivileges(db, user, role) : [];
+    for (const warning of [...listRisks(hello, db.client.options.directConnection), ...lacks])
+      onWarning(warning);
+  }
+  const faults = listFaults(hello);
+  if (faults.length > 0) throw new ColonnadeError('misconfigured', faults.join('; '));
+}
+
+function listFaults({ setName, msg, maxWireVersion }: Document): string[] {
+  return [
+    Number(maxWireVersion) < MIN_WIRE_VERSION && 'the MongoDB server is older than 5.0: upgrade it',
+    setName === undefined &&
+      msg !== 'isdbgrid' &&
+      'the MongoDB server is not a member of a replica set, which transactions need: set replication.replSetName and run rs.initiate()',
+  ].filter((fault) => fault !== false);
+}
+
+function listRisks({ arbiters = [], hosts = [], maxBsonObjectSize }: Document, isDirect: boolean): string[] {
+  return [
+    arbiters.length > 0 &&
+      `MongoDB has an arbiter (${arbiters.join(', ')}), which cannot confirm writes, so losing another member can stop writes and merges. Replace it with a member that holds data`,
+    isDirect &&
+      hosts.length > 1 &&
+      'the MongoDB URL sets directConnection, so Colonnade stops working when another member becomes the primary. Remove that option',
+    maxBsonObjectSize < DOCUMENT_BYTES &&
+      `MongoDB limits documents to ${maxBsonObjectSize} bytes, so large pillars may fail. Ask your provider for the usual 16 MiB`,
+  ].filter((risk) => risk !== false);
+}
+
+async function checkPrivileges(db: Db, user: string, role: RoleCommand): Promise<string[]> {
+  const { missing = [] } = (await readPrivileges(db, role).catch(ignoreRefusal)) ?? {};
+  if (missing.length === 0) return [];
+  const groups = Array.from(
+    Map.groupBy(missing, ({ actions }) => actions.join(', ')),
+    ([actions, all]) => `${actions} on ${all.map(({ on }) => on).join(', ')}`,
+  );
+  return [
+    `the MongoDB user ${user} lacks ${groups.join('; ')}. Give it the role ${role.createRole}, as "node lib/provision.cjs mongo-roles ${db.databaseName}" prints it`,
+  ];
+}

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { startChild } from '@colonnade/embedded/servers';
+import { MongoClient } from 'mongodb';
+import { freePort } from '../../../test/support/free-port.ts';
+import { skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { findMongod, startReplicaSet } from '../../../test/support/replica-set.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { watchMembers } from '../src/mongo/members.ts';
+
+test('routers are recognized, even one that has never answered', {
+  skip: await skipWithoutMongod(),
+}, async () => {
+  await using owned = new AsyncDisposableStack();
+  const config = new URL(owned.use(await startReplicaSet({ members: 1, flags: ['--configsvr'] })).url);
+  const [up, down] = [await freePort(), await freePort()];
+  const configdb = `${config.searchParams.get('replicaSet')}/${config.host}`;
+  const router = await startChild({
+    command: path.join(path.dirname(await findMongod()), 'mongos'),
+    args: ['--configdb', configdb, '--bind_ip', '127.0.0.1', '--port', String(up), '--nounixsocket'],
+    logFile: path.join(owned.use(await tempDir('mongos')).path, 'mongos.log'),
+  });
+  owned.defer(async () => {
+    router.signal('SIGKILL');
+    await router.exited;
+  });
+  const client = owned.use(new MongoClient(`mongodb://127.0.0.1:${up},127.0.0.1:${down}`));
+  const listMembers = watchMembers(client);
+  await waitFor('the router', () => client.connect(), { limitMs: 120_000 });
+  await waitFor('both members', () => listMembers().length === 2);
+  assert.deepEqual(listMembers(), [
+    { address: `127.0.0.1:${up}`, fault: null, role: 'router' },
+    { address: `127.0.0.1:${down}`, fault: 'does not answer', role: 'router' },
+  ]);
+});

@@ -1,0 +1,121 @@
+// Decides whether the bridge can use a Redis, before the merger loads its functions or creates a stream there.
+import { LIMITS } from '@colonnade/contracts';
+import type { Redis } from 'ioredis';
+import { findLibraryConflicts } from './functions.ts';
+import { findRefusedCommands, unlessRefused } from './probe-commands.ts';
+
+/** The bridge stays down while there are `faults`, but it works in spite of `warnings`. */
+export type RedisFindings = { faults: string[]; warnings: string[] };
+
+type Findings = Partial<RedisFindings>;
+
+type CheckOptions = {
+  /** Whether Redis carries only ciphertext. */
+  requireSealed: boolean;
+  /** Trying the commands adds to Redis's error counts, so a connection that works is not probed again. */
+  probesCommands: boolean;
+};
+
+/** The Redis settings that keep plaintext off the disk and out of logs, and prevent requests from being evicted. */
+const REQUIRED: Readonly<Record<string, string>> = {
+  save: '',
+  appendonly: 'no',
+  'maxmemory-policy': 'noeviction',
+  'repl-diskless-sync': 'yes',
+  'crash-log-enabled': 'no',
+  'crash-memcheck-enabled': 'no',
+  // The slow log stores the arguments of commands.
+  'slowlog-log-slower-than': '-1',
+};
+/** Valkey 8.1 and later have these extra logs, which store the beginning of each argument. */
+const REQUIRED_WHERE_KNOWN: Readonly<Record<string, string>> = { 'commandlog-request-larger-than': '-1' };
+const LEAST_BYTES: Readonly<Record<string, number>> = {
+  'proto-max-bulk-len': LIMITS.redisBulkBytes,
+  'client-query-buffer-limit': LIMITS.redisQueryBufferBytes,
+};
+const MIN_MAJOR = 7;
+
+/**
+ * Checks Redis's version, mode, settings, functions and commands.
+ * @throws the client's error if the connection fails, or leads to a replica
+ */
+export async function checkRedis(redis: Redis, options: CheckOptions): Promise<RedisFindings> {
+  const info = await unlessRefused(redis.info());
+  const version = /redis_version:(\d+)/u.exec(info ?? '')?.[1];
+  const all = [checkMode(info)];
+  const collect = (key: keyof Findings) => all.flatMap((one) => one[key] ?? []);
+  // An old server would fail all the other checks for that one reason.
+  if (Number(version) < MIN_MAJOR)
+    return {
+      faults: [`it is version ${version}, but 7.0 or later is required`, ...collect('faults')],
+      warnings: [],
+    };
+  const settings = await readSettings(redis, info);
+  all.push(checkSettings(settings, options.requireSealed), checkSizes(settings), await checkLibraries(redis));
+  if (options.probesCommands) all.push(await checkCommands(redis, collect('faults').length === 0));
+  return { faults: collect('faults'), warnings: collect('warnings') };
+}
+
+function checkMode(info: string | undefined): Findings {
+  if (info === undefined) return { faults: [`it refuses to tell its version: ${allow(['info'])}`] };
+  // Valkey calls the field `server_mode`.
+  const mode = /(?:redis|server)_mode:(\w+)/u.exec(info)?.[1];
+  if (mode === 'sentinel') return { faults: ['it is a Sentinel: list it in REDIS_SENTINELS'] };
+  return mode === 'cluster' ? { faults: ['it runs in cluster mode, which the bridge does not support'] } : {};
+}
+
+async function readSettings(redis: Redis, info = ''): Promise<ReadonlyMap<string, string>> {
+  const names = Object.keys({ ...REQUIRED, ...REQUIRED_WHERE_KNOWN, ...LEAST_BYTES });
+  const flat = ((await unlessRefused(redis.config('GET', ...names))) ?? []) as string[];
+  const settings = new Map<string, string>();
+  // Managed services disable CONFIG, but INFO has this setting too.
+  const policy = /maxmemory_policy:(\S+)/u.exec(info)?.[1];
+  if (policy !== undefined) settings.set('maxmemory-policy', policy);
+  for (let i = 0; i + 1 < flat.length; i += 2) settings.set(flat[i] as string, flat[i + 1] as string);
+  return settings;
+}
+
+function checkSettings(settings: ReadonlyMap<string, string>, requireSealed: boolean): Findings {
+  const faults = Object.entries({ ...REQUIRED, ...REQUIRED_WHERE_KNOWN }).flatMap(([name, wanted]) => {
+    const value = settings.get(name) ?? wanted;
+    return value === wanted ? [] : `${name} is "${value}" and must be "${wanted}"`;
+  });
+  const hidden = Object.keys(REQUIRED).filter((name) => !settings.has(name));
+  if (hidden.length === 0) return { faults };
+  const problem = `CONFIG GET does not show ${hidden.join(', ')}`;
+  const risk = `${problem}, so secrets could reach its disk: allow +config|get, or encrypt the bridge and set BRIDGE_REQUIRE_SEALED=true`;
+  const advice = `${problem}, which is accepted because the bridge is encrypted. Keep maxmemory-policy at "noeviction"`;
+  return requireSealed ? { faults, warnings: [advice] } : { faults: [...faults, risk] };
+}
+
+function checkSizes(settings: ReadonlyMap<string, string>): Findings {
+  const warnings = Object.entries(LEAST_BYTES)
+    .filter(([name, least]) => Number(settings.get(name)) < least)
+    .map(
+      ([name, least]) => `${name} is ${settings.get(name)}, so large pillars may fail: raise it to ${least}`,
+    );
+  return { warnings };
+}
+
+async function checkLibraries(redis: Redis): Promise<Findings> {
+  const faults = await unlessRefused(findLibraryConflicts(redis));
+  if (faults !== undefined) return { faults };
+  return {
+    warnings: [
+      `it hides whether another application's functions have our names: ${allow(['function|list'])}`,
+    ],
+  };
+}
+
+async function checkCommands(redis: Redis, mayWrite: boolean): Promise<Findings> {
+  const { essential, occasional } = await findRefusedCommands(redis, mayWrite);
+  const describe = (what: string, names: readonly string[]) =>
+    names.length === 0 ? [] : [`it refuses commands that ${what}: ${allow(names)}`];
+  return {
+    faults: describe('the bridge needs', essential),
+    warnings: describe('recovery and refreshes need', occasional),
+  };
+}
+
+const allow = (commands: readonly string[]): string =>
+  `allow ${commands.map((name) => `+${name}`).join(' ')} for REDIS_USER`;

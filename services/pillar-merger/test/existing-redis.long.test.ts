@@ -1,0 +1,207 @@
+// Runs a merger against Redis servers that are set up the way a company or a provider would run them.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { copyFile, readFile } from 'node:fs/promises';
+import net from 'node:net';
+import { pipeline } from 'node:stream';
+import { after, before, test } from 'node:test';
+import { BRIDGE_ALIVE_KEY, BRIDGE_EVENT, mergerAclRules } from '@colonnade/contracts';
+import { connectBridge, type ServiceProcess } from '@colonnade/embedded';
+import { Redis } from 'ioredis';
+import { makeAuthority } from '../../../test/support/certificates.ts';
+import { freePort } from '../../../test/support/free-port.ts';
+import { redisForTests } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import {
+  BRIDGE_PUBLIC_KEY,
+  outcomeOf,
+  rootTarget,
+  startWorld,
+  type TestMaster,
+  type World,
+} from './support.ts';
+
+type Server = AsyncDisposable & { port: number; admin: Redis; env: Record<string, string> };
+
+const [host, username, password] = ['127.0.0.1', 'colonnade-admin', 'of-the-company'];
+
+let world: World;
+let master: TestMaster;
+
+before(async () => {
+  world = await startWorld();
+  master = await world.addMaster('salt-1');
+  await world.addMinion('salt-1', 'web-1');
+  await world.addPillar(rootTarget, 'role', 'any');
+});
+after(() => world?.[Symbol.asyncDispose]());
+
+async function startServer(...config: string[]): Promise<Server> {
+  const server = await redisForTests({
+    adminPassword: password,
+    aclUsers: [`user pillar-merger ${mergerAclRules(password).join(' ')}`],
+    extraConfig: config.join('\n'),
+  });
+  const admin = new Redis({ host, port: server.port, username, password, protocol: 2 }).on('error', () => {});
+  return {
+    port: server.port,
+    admin,
+    env: { REDIS_URL: server.url, REDIS_PASSWORD: password },
+    async [Symbol.asyncDispose]() {
+      admin.disconnect();
+      await server[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Starts a primary and a replica behind one address. Like DNS, a failover redirects only new connections. */
+async function startPair() {
+  const owned = new AsyncDisposableStack();
+  const common = [`masteruser ${username}`, `masterauth ${password}`, 'repl-diskless-sync-delay 0'];
+  const first = owned.use(await startServer(...common));
+  const second = owned.use(await startServer(...common, `replicaof ${host} ${first.port}`));
+  let target = first;
+  const address = net.createServer((client) =>
+    pipeline(client, net.connect(target.port, host), client, () => {}),
+  );
+  owned.defer(() => void address.close());
+  await once(address.listen(0, host), 'listening');
+  return Object.assign(owned, {
+    first,
+    second,
+    url: `redis://${host}:${(address.address() as net.AddressInfo).port}`,
+    async failOver() {
+      await waitFor('a failover', () => first.admin.call('FAILOVER'));
+      await waitFor('the promotion', async () => (await second.admin.role())[0] === 'master');
+    },
+    moveAddress() {
+      target = second;
+    },
+  });
+}
+
+const untilLogged = ({ logFile }: ServiceProcess, pattern: RegExp): Promise<string> =>
+  waitFor(`${pattern} in the log`, async () =>
+    (await readFile(logFile, 'utf8')).split('\n').find((line) => pattern.test(line)),
+  );
+
+async function untilAnswered({ port }: Server): Promise<void> {
+  await using client = connectBridge({
+    ...master.login,
+    port,
+    username,
+    password,
+    bridgeKey: BRIDGE_PUBLIC_KEY,
+  });
+  await waitFor('a pillar', async () => {
+    assert.deepEqual(outcomeOf(await client.ask({ minionId: 'web-1', pillarenv: 'auto' })), { role: 'any' });
+    return true;
+  });
+}
+
+test("names every problem at once, and leaves another application's functions alone", async () => {
+  await using redis = await startServer();
+  const load = (library: string, name: string) =>
+    redis.admin.function(
+      'LOAD',
+      `#!lua name=${library}\nredis.register_function('${name}', function() return 1 end)`,
+    );
+  await load('colonnade_replies', 'shop_reply');
+  await load('shop', 'colonnade_bridge_guard');
+  const listFunctions = () => redis.admin.call('FUNCTION', 'LIST', 'WITHCODE');
+  const theirs = await listFunctions();
+  await using merger = await world.startMerger(redis.env);
+  const refusal = await untilLogged(merger, /does not work with this Redis/u);
+  assert.deepEqual([await listFunctions(), await redis.admin.dbsize()], [theirs, 0]);
+  assert.match(refusal, /library colonnade_replies belongs to another application/u);
+  assert.match(refusal, /library shop .* colonnade_bridge_guard/u);
+
+  await redis.admin.config('SET', 'maxmemory-policy', 'allkeys-lru', 'proto-max-bulk-len', '1mb');
+  await redis.admin.acl('SETUSER', 'pillar-merger', '-xack', '-hset', '-xclaim');
+  await untilLogged(merger, /maxmemory-policy.*library shop.*\+hset \+xack/u);
+
+  await redis.admin.config('SET', 'maxmemory-policy', 'noeviction');
+  await redis.admin.acl('SETUSER', 'pillar-merger', '+xack', '+hset');
+  await redis.admin.function('FLUSH');
+  await untilAnswered(redis);
+  await untilLogged(merger, /warn.*proto-max-bulk-len is 1048576/u);
+  await untilLogged(merger, /warn.*\+xclaim/u);
+});
+
+test('a Redis without CONFIG works only if the bridge must be sealed', async () => {
+  await using redis = await startServer('rename-command CONFIG ""');
+  await using sealed = await world.startMerger({
+    ...redis.env,
+    REDIS_URL: `redis://:in-the-url@${host}:${redis.port}/3`,
+    BRIDGE_REQUIRE_SEALED: 'true',
+  });
+  await untilAnswered(redis);
+  await untilLogged(sealed, /warn.*REDIS_URL.*database 0/u);
+  await untilLogged(sealed, /warn.*REDIS_URL.*REDIS_PASSWORD_FILE/u);
+  assert.doesNotMatch(await readFile(sealed.logFile, 'utf8'), /in-the-url/u);
+
+  await using cluster = await startServer(
+    'rename-command CONFIG ""',
+    'maxmemory-policy volatile-lru',
+    'cluster-enabled yes',
+    `cluster-port ${await freePort()}`,
+  );
+  await using plain = await world.startMerger(cluster.env);
+  await untilLogged(plain, /cluster mode.*volatile-lru.*BRIDGE_REQUIRE_SEALED/u);
+});
+
+test("the bridge and Salt.Box's channel follow a failover behind one address", async () => {
+  await using tokens = await tempDir('tokens');
+  await using bridge = await startPair();
+  await using box = await startPair();
+  await using merger = await world.startMerger({
+    ...bridge.first.env,
+    REDIS_URL: bridge.url,
+    SALT_BOX_REDIS_URL: box.url,
+    SALT_BOX_REDIS_USER: username,
+    SALT_BOX_REDIS_PASSWORD: password,
+    SALT_BOX_TOKENS_DIR: tokens.path,
+  });
+  const untilSubscribed = ({ admin }: Server) =>
+    waitFor('a subscriber', async () => (await admin.pubsub('NUMSUB', BRIDGE_EVENT))[1] === 1);
+  await Promise.all([untilAnswered(bridge.first), untilSubscribed(box.first)]);
+  await Promise.all([bridge.failOver(), box.failOver()]);
+  await untilLogged(merger, /replica.*(?:does not work with this Redis|bridge stopped)/u);
+  bridge.moveAddress();
+  box.moveAddress();
+  await Promise.all([untilAnswered(bridge.second), untilSubscribed(box.second)]);
+});
+
+test('presents a client certificate, and picks up its replacement', async () => {
+  await using dir = await tempDir('certificates');
+  const [ca, next] = [await makeAuthority(dir.path, 'ca'), await makeAuthority(dir.path, 'next')];
+  const [server, own, port] = [await ca.issue('redis'), await ca.issue('merger'), await freePort()];
+  await using redis = await startServer(
+    `tls-port ${port}`,
+    `tls-cert-file ${server.certFile}`,
+    `tls-key-file ${server.keyFile}`,
+    `tls-ca-cert-file ${ca.certFile}`,
+    'tls-auth-clients yes',
+  );
+  await using _merger = await world.startMerger({
+    ...redis.env,
+    REDIS_URL: `rediss://${host}:${port}`,
+    REDIS_CA_FILE: ca.certFile,
+    REDIS_CERT_FILE: own.certFile,
+    REDIS_KEY_FILE: own.keyFile,
+  });
+  await untilAnswered(redis);
+  const reconnect = async () => {
+    await redis.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
+    await redis.admin.del(BRIDGE_ALIVE_KEY);
+    await untilAnswered(redis);
+  };
+  const renewed = await next.issue('merger');
+  // Until the key is replaced too, the earlier pair stays in use.
+  await copyFile(renewed.certFile, own.certFile);
+  await reconnect();
+  await copyFile(renewed.keyFile, own.keyFile);
+  await redis.admin.config('SET', 'tls-ca-cert-file', next.certFile);
+  await reconnect();
+});
