@@ -51,10 +51,14 @@ export type Installation = Caller & {
 
 /** The inputs to a host's files, other than colonnade.yaml. */
 export type HostFacts = {
-  /** The output of `redis-server --version`. */
+  /** `redis-server`, which is the default, or `valkey-server`. */
+  redisProgram?: string;
+  /** The output of that program's `--version`. */
   redisVersion: string;
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;
+  /** For each image that could not be pulled, the one that the host uses instead. */
+  keptImages?: Readonly<Record<string, string>>;
   /** The programs that `deploy` supplies because the host lacks its own. */
   shipped?: readonly (Pin & { isUnpacked: boolean })[];
 };

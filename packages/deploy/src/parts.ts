@@ -62,14 +62,17 @@ export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>)
 /** Earlier versions can empty a copy of a stream when its leader changes. */
 export const LEAST_CLUSTER_NATS = '2.15.3';
 
-/** The program that runs each part on a host, and a container image with that program and a shell. */
+/**
+ * The program that runs each part on a host, and a container image with that program and a shell. A host pulls each tag
+ * only once, so it gets patches only if these versions are raised.
+ */
 export const PROGRAMS = {
   nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
-  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0' },
-  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
-  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
-  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2' },
+  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0.29' },
+  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4.11' },
+  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4.11' },
+  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2.22' },
 } as const;
 
 export const CONFIG_ROOT = '/etc/colonnade';

@@ -39,6 +39,8 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
   for (const [name, content] of Object.entries(proxyFiles(site, HOSTS[0]))) {
     const moved = String(content)
       .replaceAll(configDir('proxy'), dir)
+      // Since 3.3, HAProxy does this by default.
+      .replaceAll('default-server ', 'default-server sni req.hdr(host),field(1,:) ')
       .replaceAll('bind :', `bind ${HOSTS[0]}:`);
     await writeFile(path.join(dir, name), moved);
   }
@@ -58,7 +60,12 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
   });
   const ca = await readFile(site.secrets.path('ca.crt'));
   const ask = async () => {
-    const request = https.get(`https://${HOSTS[0]}:${ports.proxy}/`, { ca, agent: false });
+    const request = https.get(`https://${HOSTS[0]}:${ports.proxy}/`, {
+      ca,
+      agent: false,
+      servername: '',
+      headers: { host: 'only-this-host.example' },
+    });
     return await text((await once(request, 'response'))[0]);
   };
   const untilAnsweredBy = (name: string) =>

@@ -223,3 +223,23 @@ test('an issuer is new until a host has it', async (t) => {
   assert.deepEqual(newIssuersOf(site, []), ['https://id.example']);
   assert.deepEqual(newIssuersOf(site, [{ ...api, files: filesOf(site, api), started: '' }]), []);
 });
+
+test('Valkey stands in for a missing or old Redis, and is prescribed from RHEL 9.7', async (t) => {
+  const site = await siteOf(t, THREE);
+  const valkey = { ...COMPLETE, 'valkey-server': 'Valkey server v=8.1.1 sha=00000000:0' };
+  const files = (part: 'redis' | 'sentinel') => filesOf(site, { part, host: 'a' });
+  for (const redis of ['', 'Redis server v=6.2.7']) {
+    assert.deepEqual(judge(site, { ...valkey, 'redis-server': redis }).faults, []);
+    for (const part of ['redis', 'sentinel'] as const)
+      assert.match(String(files(part).start), /exec valkey-server /u);
+    assert.match(String(files('redis')['redis.conf']), /commandlog-request-larger-than/u);
+  }
+  judge(site, valkey);
+  assert.match(String(files('redis').start), /exec redis-server /u);
+  assert.match(String(files('redis')['users.acl']), /colonnade-sentinel .*\+failover/u);
+  for (const version of ['9.7', '9.10', '9']) {
+    const system = { id: 'centos', version, machine: 'x86_64' };
+    const { advice } = judge(site, { ...COMPLETE, 'redis-server': '' }, { system });
+    assert.match(advice.join(), /as root:\n +dnf install -y valkey$/u);
+  }
+});

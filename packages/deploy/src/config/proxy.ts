@@ -6,7 +6,10 @@ import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
 
 const DIR = configDir('proxy');
-/** HAProxy verifies host names but not IP addresses, so all proxies share this name. */
+/**
+ * HAProxy verifies host names but not IP addresses, so all proxies share this name. It is also sent as SNI, because 3.3
+ * and later would otherwise send the request's Host, and verify that instead.
+ */
 const PEER = 'colonnade-proxy';
 /**
  * The proxy aborts requests to a peer that has acknowledged nothing for this long. Keepalives are not enough during an
@@ -46,7 +49,7 @@ export function proxyFiles(site: Installation, host: string): Files {
     .map((other) => {
       // Otherwise a name that does not resolve keeps the proxy from starting.
       const lookUp = isIP(other) ? '' : ' init-addr libc,none';
-      return `  server ${other} ${other}:${site.ports.proxyPeers} backup tcp-ut ${SILENT_PEER} ${mutual} verifyhost ${PEER}${lookUp}\n`;
+      return `  server ${other} ${other}:${site.ports.proxyPeers} backup tcp-ut ${SILENT_PEER} ${mutual} sni str(${PEER}) verifyhost ${PEER}${lookUp}\n`;
     });
   const balance = (checks: string) => `  option forwardfor
   option httpchk GET /healthz

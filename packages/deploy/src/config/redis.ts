@@ -4,7 +4,7 @@ import { LIMITS, mergerAclRules } from '@colonnade/contracts';
 import { serverSettings } from '@colonnade/embedded/servers';
 import { certificate } from '../certificates.ts';
 import { hostsOf, type Installation, type Instance, imageOf, stateDir } from '../installation.ts';
-import { configDir } from '../parts.ts';
+import { configDir, PROGRAMS } from '../parts.ts';
 import type { Secrets } from '../secrets.ts';
 import { type Files, sha256 } from '../text.ts';
 
@@ -15,7 +15,7 @@ import { type Files, sha256 } from '../text.ts';
 export const BRIDGE = 'colonnade-bridge';
 
 const FAILOVER =
-  '+multi +exec +slaveof +replicaof +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
+  '+multi +exec +slaveof +replicaof +failover +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
 const ASK_SENTINEL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|sentinels +subscribe &+switch-master';
 
@@ -88,7 +88,7 @@ role='${host === first ? '' : `replicaof ${first} ${site.ports.redis}`}'
 [ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
 { cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
 mv next.conf redis.conf
-exec redis-server "$PWD/redis.conf"
+exec ${programOf(site, host)} "$PWD/redis.conf"
 `,
   };
 }
@@ -120,10 +120,13 @@ sentinel failover-timeout ${BRIDGE} 10000
     start: `# A Sentinel keeps what it learns in its file, so only a changed configuration replaces that file.
 cd ${stateDir(site, 'sentinel')}
 cmp -s ${given} given.conf || { cp ${given} sentinel.conf; cp ${given} given.conf; }
-exec redis-server "$PWD/sentinel.conf" --sentinel
+exec ${programOf(site, host)} "$PWD/sentinel.conf" --sentinel
 `,
   };
 }
+
+const programOf = ({ facts }: Installation, host: string): string =>
+  facts.get(host)?.redisProgram ?? PROGRAMS.redis.program;
 
 function listener(site: Installation, part: 'redis' | 'sentinel'): string {
   const dir = configDir(part);

@@ -34,6 +34,20 @@ function addAptMongodb(source: string): string[] {
   ];
 }
 
+const RHEL_9: Distribution = {
+  matches: ({ id, version }) =>
+    ['rhel', 'rocky', 'almalinux', 'centos', 'ol'].includes(id) && version.split('.')[0] === '9',
+  install: (packages) => `dnf install -y ${packages.join(' ')}`,
+  packages: { ...COMMON, 'redis-server': 'valkey' },
+  prepare(program, { machine }) {
+    if (program !== 'mongod') return [];
+    const url = `${MONGODB_REPOSITORIES}/yum/redhat/9/mongodb-org/8.0/${machine}/`;
+    return [
+      `printf '%s\\n' '[mongodb-8.0]' name=MongoDB baseurl=${url} gpgcheck=1 gpgkey=${MONGODB_KEY} >/etc/yum.repos.d/mongodb-8.0.repo`,
+    ];
+  },
+};
+
 const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'debian' && Number(version) >= 12,
@@ -55,20 +69,14 @@ const DISTRIBUTIONS: readonly Distribution[] = [
     },
   },
   {
-    matches: ({ id, version }) =>
-      ['rhel', 'rocky', 'almalinux', 'centos', 'ol'].includes(id) && version.split('.')[0] === '9',
-    install: (packages) => `dnf install -y ${packages.join(' ')}`,
+    ...RHEL_9,
+    // Valkey came with 9.7. Before that, the default stream has Redis 6.
+    matches: (system) => RHEL_9.matches(system) && /^9\.[0-6]$/u.test(system.version),
     packages: { ...COMMON, 'redis-server': 'redis' },
-    prepare(program, { machine }) {
-      // The default stream has Redis 6.
-      if (program === 'redis-server') return ['dnf module enable -y redis:7'];
-      if (program !== 'mongod') return [];
-      const url = `${MONGODB_REPOSITORIES}/yum/redhat/9/mongodb-org/8.0/${machine}/`;
-      return [
-        `printf '%s\\n' '[mongodb-8.0]' name=MongoDB baseurl=${url} gpgcheck=1 gpgkey=${MONGODB_KEY} >/etc/yum.repos.d/mongodb-8.0.repo`,
-      ];
-    },
+    prepare: (program, system) =>
+      program === 'redis-server' ? ['dnf module enable -y redis:7'] : RHEL_9.prepare(program, system),
   },
+  RHEL_9,
 ];
 
 /** Returns the commands that install these programs, and the programs for which no command is known. */

@@ -1,13 +1,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
 import { filesOf } from '../config/files.ts';
-import { hostsOf, type Installation, imageOf, instancesOf, partsOn, reachable } from '../installation.ts';
+import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
 import { hasRootKey, isRotationRequested, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
 import { checkOutsideUsers } from '../servers/outside-mongodb.ts';
 import { checkRuntimeSources, uploadRuntimes } from '../shipped/upload.ts';
-import { messageOf, quote } from '../text.ts';
+import { messageOf } from '../text.ts';
+import { pullImages } from './images.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
 import { inspectHost } from './requirements.ts';
 import { runOn } from './shell.ts';
@@ -88,19 +89,6 @@ export const markNewHosts = (site: Installation): Promise<void> =>
 async function writeMarks(site: Installation, script: string): Promise<void> {
   const text = `${rootKeyIdOf(site)}\n${layoutOf(site)}\n`;
   await Promise.all(reachable(site, site.hosts).map((host) => runOn(site, host, script, text)));
-}
-
-async function pullImages(site: Installation, host: string): Promise<void> {
-  for (const image of new Set(partsOn(site, host).map((part) => String(imageOf(site, part))))) {
-    const script = `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`;
-    await runOn(site, host, script).catch((thrown) => {
-      const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
-      throw new ColonnadeError(
-        'misconfigured',
-        `nothing was changed: the image ${image} is missing on ${messageOf(thrown)}. ${fix}`,
-      );
-    });
-  }
 }
 
 /** Whether a mark was written with the root key of these secrets. */

@@ -12,12 +12,16 @@ type Requirement = { program: string; least?: string };
 /** `faults` stop the command, `advice` says how to fix them, and `notes` are printed either way. */
 export type HostReport = { faults: string[]; advice: string[]; notes: string[]; facts: HostFacts };
 
+/** Some distributions' Valkey packages have no `redis-server`. */
+const VALKEY: Requirement = { program: 'valkey-server', least: PROGRAMS.redis.least };
+
 const isAtLeast = (version: string, least: string) =>
   version.localeCompare(least, 'en', { numeric: true }) >= 0;
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostReport> {
   const programs = requirementsOf(site, host).map(({ program }) => program);
+  if (programs.includes(PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = judgeHost(site, host, await surveyHost(site, host, programs));
   site.facts.set(host, report.facts);
   for (const note of report.notes) site.say(note);
@@ -25,11 +29,13 @@ export async function inspectHost(site: Installation, host: string): Promise<Hos
 }
 
 export function judgeHost(site: Installation, host: string, survey: Survey): HostReport {
-  const required = requirementsOf(site, host);
-  const unmet = required.filter(({ program, least }) => {
+  const isMet = ({ program, least }: Requirement) => {
     const found = survey.programs[program];
-    return !found || (least !== undefined && !isAtLeast(numberIn(found) ?? '', least));
-  });
+    return Boolean(found) && (least === undefined || isAtLeast(numberIn(found) ?? '', least));
+  };
+  const redis = [PROGRAMS.redis, VALKEY].find(isMet) ?? PROGRAMS.redis;
+  const required = requirementsOf(site, host).map((one) => (one === PROGRAMS.redis ? redis : one));
+  const unmet = required.filter((one) => !isMet(one));
   const shipped = chooseShipped(survey, required, unmet);
   const missing = unmet.filter(({ program }) => !shipped.some(({ name }) => name === program));
   const shipsNode = shipped.some(({ name }) => name === 'node');
@@ -46,7 +52,12 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
       ...(shipsNode ? [] : warnOfNode(site, host, survey)),
       ...adviseOnFirewall(site, host, survey),
     ],
-    facts: { redisVersion: survey.programs['redis-server'] ?? '', addresses: survey.addresses, shipped },
+    facts: {
+      redisProgram: redis.program,
+      redisVersion: survey.programs[redis.program] ?? '',
+      addresses: survey.addresses,
+      shipped,
+    },
   };
 }
 

@@ -24,7 +24,7 @@ const TRIAL = `docker compose -f ${TRIAL_FILE}`;
 function removeContainer(name: string): string {
   const label = '--filter label=com.docker.compose';
   const find = `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
-  return `{ ids=$(${find}); for id in $ids; do docker stop $id; docker rm $id; done; }`;
+  return `{ ids=$(${find}); for id in $ids; do docker stop $id; docker rm --volumes $id; done; }`;
 }
 
 /** One Compose file for a host, with the same folders and ports as under systemd. */
@@ -36,7 +36,7 @@ export function compose(site: Installation, host: string): Runtime {
     return `${id}:${id}`;
   };
   const service = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
-    image: imageOf(site, part),
+    image: site.facts.get(host)?.keptImages?.[String(imageOf(site, part))] ?? imageOf(site, part),
     entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
     ...(copy !== undefined && { environment: { OPS_PORT: String(portOf(site, { part, host, copy })) } }),
     user: owner(part),

@@ -26,6 +26,8 @@ const TIMEOUT_MS = 10_000;
 /** `commands` are for mongosh. */
 type Problem = { text: string; commands: string[] };
 
+type Warn = (warning: string) => void;
+
 const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
 
 const databaseOf = ({ description }: Installation) => parseMongoUrl(String(description.mongodb)).database;
@@ -63,8 +65,16 @@ function commandsFor(site: Installation, account: Account, found?: MongoInspecti
   ];
 }
 
-function inspect(site: Installation, account: Account): Promise<MongoInspection | undefined> {
-  const place = { ...outsidePlaceOf(site, account), selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS };
+function inspect(
+  site: Installation,
+  account: Account,
+  onWarning?: Warn,
+): Promise<MongoInspection | undefined> {
+  const place = {
+    ...outsidePlaceOf(site, account),
+    selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
+    onWarning,
+  };
   return inspectMongo(place, roleOf(account, place.database)).catch((thrown) => {
     const cause = thrown instanceof Error && thrown.cause ? ` (${messageOf(thrown.cause)})` : '';
     throw new ColonnadeError(
@@ -74,13 +84,13 @@ function inspect(site: Installation, account: Account): Promise<MongoInspection 
   });
 }
 
-async function findProblems(site: Installation, account: Account): Promise<Problem[]> {
+async function findProblems(site: Installation, account: Account, onWarning?: Warn): Promise<Problem[]> {
   const [user, file] = [outsideUserOf(account), `mongodb-${account}`];
   const problem = (text: string, found?: MongoInspection) => [
     { text, commands: commandsFor(site, account, found) },
   ];
   if (!site.secrets.has(file)) return problem(`put the password of ${user} in ${site.secrets.path(file)}`);
-  const found = await inspect(site, account);
+  const found = await inspect(site, account, onWarning);
   if (found === undefined)
     return problem(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
   if (found.lacks.length === 0) return [];
@@ -88,8 +98,8 @@ async function findProblems(site: Installation, account: Account): Promise<Probl
   return problem(`${user} lacks ${found.lacks.slice(0, 3).join(', ')}${more}`, found);
 }
 
-const findAllProblems = async (site: Installation) =>
-  (await Promise.all(ACCOUNTS.map((account) => findProblems(site, account)))).flat();
+const findAllProblems = async (site: Installation, onWarning?: Warn) =>
+  (await Promise.all(ACCOUNTS.map((account) => findProblems(site, account, onWarning)))).flat();
 
 /**
  * Logs in as each user, and checks its privileges.
@@ -104,11 +114,13 @@ export async function checkOutsideUsers(site: Installation): Promise<void> {
     site.say(
       `warning: connections to MongoDB are not encrypted. Add tls=true to its URL, or add secrets/${OUTSIDE_CA}`,
     );
-  const problems = await findAllProblems(site);
+  const warnings = new Set<string>();
+  const problems = await findAllProblems(site, (warning) => warnings.add(warning));
+  for (const warning of warnings) site.say(`warning: ${warning}`);
   if (problems.length === 0) return;
   const commands = problems.flatMap((one) => one.commands).join('\n  ');
   throw refuse(
-    `${problems.map(({ text }) => text).join('; ')}\nTo set up the missing roles and users, run in mongosh:\n  ${commands}`,
+    `${problems.map(({ text }) => text).join('; ')}\nA provider such as Atlas refuses the commands below, so use its console instead.\nTo set up the missing roles and users, run in mongosh:\n  ${commands}`,
   );
 }
 
@@ -122,7 +134,12 @@ export async function examineOutsideMongodb(site: Installation): Promise<Finding
   return [finding];
 }
 
-const hasEstate = async (site: Installation) => (await inspect(site, 'admin'))?.hasEstate === true;
+/** @throws ColonnadeError `misconfigured` if another program's data is in the estate's place */
+async function hasEstate(site: Installation): Promise<boolean> {
+  const found = await inspect(site, 'admin');
+  if (found?.foreignUse !== undefined) throw refuse(found.foreignUse);
+  return found?.hasEstate === true;
+}
 
 /**
  * Keeps `apply` from pairing the hosts' keys with the wrong data, or regenerating a password that MongoDB still has.

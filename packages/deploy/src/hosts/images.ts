@@ -1,0 +1,44 @@
+// Gives a Compose host the images that it lacks.
+import { ColonnadeError } from '@colonnade/contracts';
+import { type Installation, imageOf, partsOn } from '../installation.ts';
+import { isService } from '../parts.ts';
+import { messageOf, quote } from '../text.ts';
+import { runOn } from './shell.ts';
+
+/** Running containers come first, so that a host keeps what it runs. Docker lists the images from new to old. */
+const LIST_IMAGES = `docker ps --filter label=com.docker.compose.project=colonnade --format '{{.Image}}'
+docker image ls --format '{{.Repository}}:{{.Tag}}'`;
+
+/** Turns `redis:7.4.11` into `redis:7.4`. A server's data stays readable within such a series. */
+const seriesOf = (image: string): string => image.replace(/(?<=:\d+\.\d+)\.\d+$/u, '');
+
+/**
+ * If a server's default image cannot be pulled, the host keeps another patch release of it, which `site.facts` records.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function pullImages(site: Installation, host: string): Promise<void> {
+  for (const [image, parts] of Map.groupBy(partsOn(site, host), (part) => String(imageOf(site, part)))) {
+    try {
+      await runOn(
+        site,
+        host,
+        `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`,
+      );
+    } catch (thrown) {
+      const problem = `the image ${image} is missing on ${messageOf(thrown)}`;
+      const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
+      const isDefault = parts.every(
+        (part) => !isService(part) && site.description.images[part] === undefined,
+      );
+      const present = isDefault ? await runOn(site, host, LIST_IMAGES).catch(() => '') : '';
+      const kept = present.split('\n').find((one) => one !== image && seriesOf(one) === seriesOf(image));
+      const facts = site.facts.get(host);
+      if (kept === undefined || facts === undefined)
+        throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}. ${fix}`);
+      site.facts.set(host, { ...facts, keptImages: { ...facts.keptImages, [image]: kept } });
+      site.say(
+        `warning: ${problem}. ${host} keeps ${kept}, which may lack security fixes. ${fix}, and apply again`,
+      );
+    }
+  }
+}

@@ -1,0 +1,45 @@
+// Tests which images a Compose host uses when its registry is unreachable. A script stands in for ssh and Docker.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { preparePrograms } from '../src/hosts/prepare.ts';
+import { openInstallation } from '../src/installation.ts';
+import { compose } from '../src/runtimes/compose.ts';
+
+/** Returns the warnings and the Compose file of a host that has these images, and cannot pull Redis. */
+async function prepare(t: TestContext, present: string, more = ''): Promise<string> {
+  await using dir = await tempDir('images');
+  const ssh = `#!/bin/sh
+case "$*" in
+  *pull*redis*) echo 'no route to the registry' >&2; exit 1 ;;
+  *'image ls'*) printf '%s\\n' ${present} ;;
+esac`;
+  writeFileSync(path.join(dir.path, 'ssh'), ssh, { mode: 0o755 });
+  const { PATH } = process.env;
+  using restore = new DisposableStack();
+  restore.defer(() => void Object.assign(process.env, { PATH }));
+  process.env.PATH = dir.path;
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, `hosts: [127.0.0.1]\nimage: colonnade:1\n${more}`);
+  const said: string[] = [];
+  const say = (text: string): void => void said.push(text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say, createSecrets: true });
+  const host = String(site.hosts[0]);
+  site.facts.set(host, { redisVersion: '', addresses: new Map() });
+  await preparePrograms(site, { folder: '/' });
+  return [...said, ...Object.values(compose(site, host).files({ part: 'redis' }, '/'))].join('\n');
+}
+
+test('a host that cannot pull a patch release keeps the one that it has', async (t) => {
+  const result = await prepare(t, 'redis:8.0.1 redis:7.4 redis:7.4.1');
+  assert.match(result, /^warning: .*no route to the registry.* keeps redis:7\.4,/u);
+  assert.match(result, /image: "?redis:7\.4"?$/mu);
+  assert.match(result, /image: "?haproxy:\d+\.\d+\.\d+"?$/mu);
+});
+
+test('it never falls back to another minor version, or from an image that the operator chose', async (t) => {
+  await assert.rejects(prepare(t, 'redis:7.2.9 redis:7 redis:8.0'), /nothing was changed/u);
+  await assert.rejects(prepare(t, 'redis:7.4', 'images: {redis: "redis:7.4.2"}'), /nothing was changed/u);
+});
