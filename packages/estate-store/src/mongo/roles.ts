@@ -1,6 +1,5 @@
 import type { Document } from 'mongodb';
 import { ofEach, RECORD_TABLES } from '../records/records.ts';
-import type { Tables } from './connection.ts';
 import { TABLE_NAMES } from './table-names.ts';
 
 /** A `createRole` command; run it in the estate's database. */
@@ -10,7 +9,7 @@ export type RoleCommand = {
   roles: never[];
 } & Document;
 
-type Actions = Partial<Record<keyof Tables, readonly string[]>>;
+type Actions = Partial<Record<keyof typeof TABLE_NAMES, readonly string[]>>;
 
 const ALL = ['find', 'insert', 'update', 'remove'];
 const QUEUE = ['find', 'insert', 'remove'];
@@ -62,7 +61,7 @@ export function mergerRole(database: string): RoleCommand {
 
 function roleCommand(name: string, db: string, tables: Actions, more: readonly string[]): RoleCommand {
   const privileges = Object.entries(tables).map(([table, actions]) => ({
-    resource: { db, collection: TABLE_NAMES[table as keyof Tables] },
+    resource: { db, collection: TABLE_NAMES[table as keyof typeof TABLE_NAMES] },
     actions: [...actions, ...more],
   }));
   return { createRole: name, privileges, roles: [] };

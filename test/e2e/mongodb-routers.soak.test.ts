@@ -3,12 +3,12 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
 import { MongoClient } from 'mongodb';
-import { freePort } from '../../../test/support/free-port.ts';
-import { skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { findMongod, startReplicaSet } from '../../../test/support/replica-set.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { watchMembers } from '../src/mongo/members.ts';
+import { watchMembers } from '../../packages/estate-store/src/mongo/members.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import { findMongod, startReplicaSet } from '../support/replica-set.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 test('routers are recognized, even one that has never answered', {
   skip: await skipWithoutMongod(),
