@@ -1,0 +1,61 @@
+// Runs the checks that precede `apply` and `restore` against a replica set that the operator runs.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { MongoClient } from 'mongodb';
+import { skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { startReplicaSet } from '../../../test/support/replica-set.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { ACCOUNTS, outsidePlaceOf } from '../src/config/outside-mongodb.ts';
+import { openInstallation } from '../src/installation.ts';
+import {
+  checkOutsideEstate,
+  checkOutsideUsers,
+  requireEmptyDatabase,
+} from '../src/servers/outside-mongodb.ts';
+
+test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
+  await using mongo = await startReplicaSet({ members: 2, hasArbiter: true });
+  await using client = new MongoClient(mongo.url, { w: 'majority' });
+  await using dir = await tempDir('outside');
+  const file = path.join(dir.path, 'colonnade.yaml');
+  await writeFile(file, `hosts: [a, b, c]\nmongodb: ${mongo.url.replace('/?', '/shop?')}\n`);
+  const said: string[] = [];
+  const say = (text: string): void => void said.push(text);
+  const site = openInstallation(file, {
+    version: '1',
+    signal: t.signal,
+    say,
+    createSecrets: true,
+    timeoutMs: 60_000,
+  });
+  for (const account of ACCOUNTS) {
+    const { user, password } = outsidePlaceOf(site, account);
+    await client
+      .db('admin')
+      .command({ createUser: user, pwd: password, roles: [{ role: 'readWrite', db: 'shop' }] });
+  }
+  const db = client.db('shop');
+
+  await t.test('gets one warning for its arbiter', async () => {
+    await checkOutsideUsers(site);
+    const warning = `warning: MongoDB has an arbiter (${new URL(String(mongo.members[1]?.url)).host})`;
+    assert.equal(said.filter((line) => line.startsWith(warning)).length, 1, said.join('\n'));
+  });
+
+  await t.test("may hold another program's collections", async () => {
+    await db.collection('orders').insertOne({ total: 3 });
+    await checkOutsideEstate(site, [], []);
+    await requireEmptyDatabase(site);
+  });
+
+  await t.test('is refused if one of them is named pillars', async () => {
+    await db.collection('pillars').insertOne({ height: 3 });
+    const message = /^nothing was changed: shop\.pillars holds another program's .*choose another database$/u;
+    await assert.rejects(checkOutsideEstate(site, [], []), { code: 'misconfigured', message });
+    await assert.rejects(requireEmptyDatabase(site), { code: 'misconfigured', message });
+    assert.equal((await db.collections()).length, 2);
+    assert.equal(await db.collection('pillars').countDocuments({ height: 3 }), 1);
+  });
+});
