@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import {
+  chmodSync,
   copyFileSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -94,6 +96,15 @@ describe('the estate file', () => {
     writeFileSync(path, '', { mode: 0o644 });
     await using _store = await openSqliteStore({ path });
     assert.equal(modeOf(path), '600');
+  });
+
+  test('makes a read-only estate and its WAL files writable and private', async () => {
+    await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
+    chmodSync(path, 0o444);
+    await using reader = await openSqliteReader({ path });
+    await look(reader);
+    await using _store = await openSqliteStore({ path });
+    for (const suffix of ['', '-wal', '-shm']) assert.equal(modeOf(path + suffix), '600', suffix);
   });
 
   test('uses WAL mode and has no foreign key violations', async () => {
@@ -209,13 +220,22 @@ describe('the estate file', () => {
     db.close();
   });
 
-  test('refuses an unrelated database', async () => {
-    mkdirSync(join(folder, 'data'));
-    const db = new DatabaseSync(path);
-    db.exec('CREATE TABLE pillars (x); CREATE TABLE other (y)');
-    db.close();
-    await assertRefused(openSqliteStore({ path }), 'misconfigured', /not an estate/u);
-  });
+  for (const [table, mode] of [
+    ['pillars', '600'],
+    ['pillars', '664'],
+    ['meta', '444'],
+  ] as const)
+    test(`refuses an unrelated database and leaves it unchanged (table ${table}, mode ${mode})`, async () => {
+      mkdirSync(join(folder, 'data'));
+      const db = new DatabaseSync(path);
+      db.exec(`CREATE TABLE ${table} (x)`);
+      db.close();
+      chmodSync(path, mode);
+      const bytes = readFileSync(path);
+      await assertRefused(openSqliteStore({ path }), 'misconfigured', /not an estate/u);
+      assert.equal(modeOf(path), mode);
+      assert.ok(readFileSync(path).equals(bytes), 'the content changed');
+    });
 
   test('reports a file that is not a database, or an impossible path, as unavailable with the cause', async () => {
     mkdirSync(join(folder, 'data'));

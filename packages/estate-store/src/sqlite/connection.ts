@@ -82,13 +82,24 @@ function fileIdentity(path: string): string {
  * Creates the directory (0700) and an empty file (0600). SQLite gives `-wal` and `-shm` the same mode as the file. An
  * existing file only has its mode set and is never opened here, because closing any descriptor of a file drops the
  * POSIX locks that this process's other connections hold on it.
+ * @param checkOurs called before the mode of an existing file is changed
  */
-export function createEstateFile(path: string): void {
+export function createEstateFile(path: string, checkOurs: () => void): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {
     closeSync(openSync(path, 'wx', 0o600));
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== 'EEXIST') throw thrown;
+    if ((statSync(path).mode & 0o777) === 0o600) return;
+    checkOurs();
+    for (const suffix of ['-wal', '-shm', '']) makePrivate(path + suffix);
+  }
+}
+
+function makePrivate(path: string): void {
+  try {
     chmodSync(path, 0o600);
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw thrown;
   }
 }

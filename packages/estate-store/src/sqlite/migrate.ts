@@ -79,8 +79,9 @@ export function readSchemaVersion(db: Db): number {
   const tables = db.all<{ name: string }>("SELECT name FROM sqlite_schema WHERE type = 'table'");
   if (tables.length === 0) return 0;
   if (!tables.some(({ name }) => name === 'meta')) throw notAnEstate();
-  const row = db.get<{ schema_version: number }>('SELECT schema_version FROM meta WHERE id = 1');
-  if (row === undefined) throw notAnEstate();
+  // Other programs have a table named meta too, with other columns.
+  const row = db.get<{ schema_version: number; incarnation?: string }>('SELECT * FROM meta LIMIT 1');
+  if (row?.incarnation === undefined) throw notAnEstate();
   checkNotNewer(row.schema_version, SCHEMA_VERSION);
   return row.schema_version;
 }
