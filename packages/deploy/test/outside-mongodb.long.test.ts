@@ -23,13 +23,8 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   await writeFile(file, `hosts: [a, b, c]\nmongodb: ${mongo.url.replace('/?', '/shop?')}\n`);
   const said: string[] = [];
   const say = (text: string): void => void said.push(text);
-  const site = openInstallation(file, {
-    version: '1',
-    signal: t.signal,
-    say,
-    createSecrets: true,
-    timeoutMs: 60_000,
-  });
+  const caller = { version: '1', signal: t.signal, say, createSecrets: true };
+  const site = { ...openInstallation(file, caller), timeoutMs: 60_000 };
   for (const account of ACCOUNTS) {
     const { user, password } = outsidePlaceOf(site, account);
     await client
