@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connectBus, createUserNkey } from '@colonnade/bus';
+import { inboxPrefix } from '@colonnade/contracts';
+import { connect } from '@nats-io/transport-node';
+import { collectVitals } from '../../packages/bus/src/vitals.ts';
+import { makeAuthority } from '../support/certificates.ts';
+import { natsForTests } from '../support/servers.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+test("a service's vitals list its client certificate with its other certificates, even on standby", async () => {
+  await using dir = await tempDir('client');
+  const ca = await makeAuthority(dir.path, 'ca');
+  const { certFile, keyFile } = await ca.issue('nats');
+  const tls = { caFile: ca.certFile, ...(await ca.issue('client')) };
+  await using nats = await natsForTests({
+    configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }`,
+  });
+  const [servers, name, nkeySeed] = [nats.url, 'hook-runner', createUserNkey().seed] as const;
+  await using bus = await connectBus({ servers, user: name, name, nkeySeed, logger: console, ...tls });
+  const readVitals = async () => ({ certificates: [{ name: 'other', is_ca: false, ends_at_ms: 1 }] });
+  await using _active = await bus.serve({ name, version: '1.0.0', description: '', readVitals }, []);
+  using _standby = bus.serveVitals(name, async () => ({}));
+  await using asker = await connect({ servers, tls, inboxPrefix: inboxPrefix('pillar-api') });
+  const vitals = await waitFor('both answers', async () => {
+    const answers = await collectVitals(asker, 500);
+    return answers.length === 2 ? answers : undefined;
+  });
+  const listed = vitals.map(({ certificates }) => certificates.map((one) => one.name).join());
+  assert.deepEqual(listed.sort(), ['client', 'other,client']);
+});
