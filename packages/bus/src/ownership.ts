@@ -1,4 +1,5 @@
 // Stream names are shared by everything in a NATS account, so a name alone doesn't show whose stream it is.
+import { addAbortListener } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager, type StreamConfig, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -32,10 +33,12 @@ export function requireOwnStream(info: StreamInfo): StreamInfo {
  * Returns the check that a reader runs before each pull. It stops asking once it has recognized the stream, or if the
  * permissions of an earlier release don't let it ask. It throws ColonnadeError `misconfigured` or `bus_unavailable`.
  */
-export function createOwnerCheck(connection: NatsConnection, stream: string): () => Promise<void> {
+export function createOwnerCheck(
+  connection: NatsConnection,
+  stream: string,
+): (signal: AbortSignal) => Promise<void> {
   let isSettled = false;
-  return async () => {
-    if (isSettled) return;
+  const ask = async () => {
     try {
       const { streams } = await jetstreamManager(connection, { checkAPI: false });
       requireOwnStream(await streams.info(stream));
@@ -47,5 +50,12 @@ export function createOwnerCheck(connection: NatsConnection, stream: string): ()
         throw new ColonnadeError('bus_unavailable', `the stream ${stream} does not answer`, { cause });
     }
     isSettled = true;
+  };
+  return async (signal) => {
+    if (isSettled || signal.aborted) return;
+    // A stream without a leader doesn't answer, which must not hold up a shutdown.
+    const stopped = Promise.withResolvers<void>();
+    using _ = addAbortListener(signal, () => stopped.resolve());
+    await Promise.race([ask(), stopped.promise]);
   };
 }

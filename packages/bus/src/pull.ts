@@ -94,7 +94,7 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
   return {
     async pull(options, signal) {
       if (connection.isClosed()) throw new ColonnadeError('bus_unavailable', 'the bus is closed');
-      if (!signal.aborted) await checkOwner();
+      await checkOwner(signal);
       return pullBatch(requests, options, signal);
     },
     release,

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { createOwnerCheck } from './ownership.ts';
+
+test('a reader can stop while its stream has no leader to say who owns it', async () => {
+  const silent = { options: {}, request: () => new Promise(() => {}) } as unknown as NatsConnection;
+  const stop = new AbortController();
+  const checked = createOwnerCheck(silent, 'AUDIT')(stop.signal).then(() => 'stopped');
+  const look = () => Promise.race([checked, nextTurn('waiting')]);
+  assert.equal(await look(), 'waiting');
+  stop.abort();
+  assert.equal(await look(), 'stopped');
+});
