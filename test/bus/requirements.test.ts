@@ -4,6 +4,7 @@ import { connectBus, route } from '@colonnade/bus';
 import { auditSubject, busRights, KMS_SNAPSHOT_SUBJECT, kmsJwks, startCall } from '@colonnade/contracts';
 import { createNatsOperator } from '../support/nats-operator.ts';
 import { natsForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { MIB, SIZES, startSharedAccount } from './shared-account.ts';
 
 test('provisioning lists every limit of the account that is too low, and changes nothing', async () => {
@@ -47,8 +48,11 @@ for (const [setting, options] of Object.entries({
 test('an account without JetStream is named as the cause', async () => {
   await using nats = await startSharedAccount({ account: '' });
   await assert.rejects(nats.provision(), /enable "jetstream"/u);
-  await nats.startService('audit-sink');
-  assert.match(nats.warnings.join(), /enable "jetstream"/u);
+  // A service starts without the warning if NATS is slow to answer.
+  await waitFor('the warning', async () => {
+    await nats.startService('audit-sink');
+    return nats.warnings.join().includes('enable "jetstream"');
+  });
 });
 
 test("NATS's default max_payload gets a warning, and is named by every message that exceeds it", async () => {

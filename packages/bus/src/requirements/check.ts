@@ -12,6 +12,8 @@ import { judgeServer } from './server.ts';
 
 const NO_JETSTREAM =
   'JetStream is not available: enable "jetstream" both in the configuration of the server and for the account';
+const NOT_CHECKED =
+  "the account's limits were not checked, because the provisioner may not publish to $JS.API.INFO: give it this release's permissions";
 /** A service must start even while a stream has no leader. Readers check again before they take a message. */
 const STARTUP_WAIT_MS = 1000;
 
@@ -63,6 +65,7 @@ export async function checkForProvisioning(
   const { streams, present, foreign } = demand;
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const account = await askIfPermitted(() => manager.getAccountInfo());
+  if (account === undefined) warn(connection, logger, NOT_CHECKED);
   // A server without JetStream may pass requests on to others, whose topology it doesn't announce.
   const { jetstream, cluster } = connection.info ?? {};
   if (jetstream && cluster && streams.some((one) => one.num_replicas === 1))
