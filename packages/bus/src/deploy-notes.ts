@@ -1,6 +1,5 @@
 // Facts that only `colonnade deploy` knows are stored in a stream's metadata, where pillar-api can read them from any
 // host.
-
 import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, int, type Vitals, zVitals } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';

@@ -40,7 +40,7 @@ export const ERROR_CODES = [
   'secret_immutable',
   /** The value cannot be stored because of its size, its depth, a number in it or a `$enc` key. */
   'value_invalid',
-  /** The request or the merged pillar exceeds its size limit. */
+  /** The request or the merged pillar exceeds its size limit, or a message exceeds NATS's `max_payload`. */
   'too_large',
   /** The body is not JSON in UTF-8, or is compressed. */
   'unsupported_media_type',

@@ -1,5 +1,4 @@
-import type { Bus } from '@colonnade/bus';
-import { isOverMaxPayload } from '@colonnade/bus';
+import { type Bus, isOverMaxPayload } from '@colonnade/bus';
 import {
   type Call,
   ColonnadeError,
