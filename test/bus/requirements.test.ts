@@ -29,6 +29,7 @@ test('an account with just enough room is accepted without a warning', async () 
   await nats.provision({ maxAuditBytes: 8 * MIB });
   await nats.provision({ auditWebhook: true });
   assert.deepEqual(nats.warnings, []);
+  await assert.rejects(nats.provision({ maxSharedFilesBytes: MIB }), /max_file is 70 MiB.* 71 MiB/u);
 });
 
 for (const [setting, options] of Object.entries({
