@@ -224,11 +224,12 @@ test('--secrets supplies values by path or as a nested mapping', async (t) => {
   );
 });
 
-test('COMPATIBILITY=0.4 leaves out the collections, and a typo is refused', async (t) => {
+test('COMPATIBILITY=0.4 leaves out the collections, and any other value only gets a warning', async (t) => {
   const { render, pillarOf, cli } = await open(t);
   const set = (COMPATIBILITY: string) => (args: readonly string[]) =>
     cli.pipe(args, { env: { COMPATIBILITY } });
-  assert.match(await render('', 2, set('0,4')), /COMPATIBILITY must be exactly 0\.4, or unset/u);
+  assert.match(await render('', 0, set('legacy')), /warning: COMPATIBILITY is ignored/u);
+  assert.deepEqual(pillarOf('web-1').colonnade.collections, ['web']);
   await render('', 0, set('0.4'));
   assert.deepEqual(pillarOf('web-1').colonnade, { bridge: 'ok', master: 'east' });
 });

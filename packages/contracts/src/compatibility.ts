@@ -1,18 +1,12 @@
-import { ColonnadeError } from './errors.ts';
-
 /** The earlier release whose output scripts still expect, or undefined for today's. */
 export type Compatibility = '0.4' | undefined;
 
-export const COMPATIBILITY_RULE = 'must be exactly 0.4, or unset for the current behavior';
-
-/** An empty variable counts as unset. */
-export function isCompatibility(text: string | undefined): text is Compatibility | '' {
-  return !text || text === '0.4';
+/** Any other value is ignored rather than refused, because the variable may be meant for another program. */
+export function parseCompatibility(text: string | undefined): Compatibility {
+  return text === '0.4' ? text : undefined;
 }
 
-/** @throws ColonnadeError `misconfigured` */
-export function readCompatibility(env: Readonly<Record<string, string | undefined>>): Compatibility {
-  const { COMPATIBILITY: text } = env;
-  if (isCompatibility(text)) return text || undefined;
-  throw new ColonnadeError('misconfigured', `the environment variable COMPATIBILITY ${COMPATIBILITY_RULE}`);
+export function warnOfCompatibility(text: string | undefined, warn: (message: string) => void): void {
+  if (text && parseCompatibility(text) === undefined)
+    warn('COMPATIBILITY is ignored; to keep the behavior of Colonnade 0.4.0, set it to exactly 0.4');
 }

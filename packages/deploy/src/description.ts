@@ -1,12 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import {
-  COMPATIBILITY_RULE,
-  ColonnadeError,
-  DOCTOR_RULE,
-  isCompatibility,
-  zSignInBlock,
-} from '@colonnade/contracts';
+import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import { findYamlSlip } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
@@ -39,10 +33,6 @@ const zOpenFiles = z.coerce
   .int('must be a whole number')
   .min(17_000, 'must be at least 17000, or the proxy cannot start');
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
-const zSettings = zVariables.refine(({ COMPATIBILITY }) => isCompatibility(COMPATIBILITY), {
-  path: ['COMPATIBILITY'],
-  error: COMPATIBILITY_RULE,
-});
 
 const zRootKey = z
   .strictObject({
@@ -121,7 +111,7 @@ const zFields = z.strictObject({
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   sign_in: zSignInBlock.optional(),
-  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zSettings).default({}),
+  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 
 const zDescription = zFields

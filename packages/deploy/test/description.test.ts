@@ -16,8 +16,9 @@ test('names the mistakes in colonnade.yaml that are hard to see', async () => {
   assert.throws(() => read('hosts: [a]\ninstances:\n\u00a0\u00a0pillar-api: 2\n'), /no-break.*\(line 3\)/u);
   assert.throws(() => read('hosts: [a]\ninstances:\n  pillar-api:\u00a02\n'), /no-break.*\(line 3\)/u);
   assert.throws(() => read('hosts:\n  - "a\n\n\nexchange: true\n'), /quote that is not closed.*\(line 2\)/u);
-  const compatible = (release: string) => read(`hosts: [a]\nsettings: {all: {COMPATIBILITY: ${release}}}`);
-  assert.throws(() => compatible('0.4.0'), /settings\.all\.COMPATIBILITY: must be exactly 0\.4/u);
-  assert.deepEqual(compatible('0.4').settings, { all: { COMPATIBILITY: '0.4' } });
+  for (const COMPATIBILITY of ['0.4', 'legacy']) {
+    const { settings } = read(`hosts: [a]\nsettings: {all: {COMPATIBILITY: ${COMPATIBILITY}}}`);
+    assert.deepEqual(settings, { all: { COMPATIBILITY } });
+  }
   assert.deepEqual(read('# one\rhost\nhosts: [a]\n').hosts, ['a']);
 });

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { encodeTree, readCompatibility, zExplained } from '@colonnade/contracts';
+import { encodeTree, parseCompatibility, warnOfCompatibility, zExplained } from '@colonnade/contracts';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
@@ -51,7 +51,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export async function start(options: StartOptions): Promise<void> {
   const { env } = options;
-  const compatibility = readCompatibility(env);
+  const compatibility = parseCompatibility(env.COMPATIBILITY);
   const began = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
@@ -59,6 +59,7 @@ export async function start(options: StartOptions): Promise<void> {
   const dir = await prepareFolder(options, cleanup);
   const ignored = ignoredSettings(env);
   if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
+  warnOfCompatibility(env.COMPATIBILITY, report);
   const signals = watchSignals();
   const redisUsers = path.join(dir, 'redis-users');
   await mkdir(redisUsers, { recursive: true, mode: 0o700 });

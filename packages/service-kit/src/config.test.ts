@@ -5,7 +5,7 @@ import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
-import { optionalSetting, readConfig, secretSetting, setting } from './config.ts';
+import { compatibilitySettings, optionalSetting, readConfig, secretSetting, setting } from './config.ts';
 import { milliseconds, oneOf, portNumber, trueOrFalse, urlOf } from './setting-parsers.ts';
 
 const settings = {
@@ -73,4 +73,9 @@ describe('configuration', () => {
       assert.ok(!shown.includes('hidden'), shown);
     }
   });
+});
+
+test("another program's COMPATIBILITY does not stop a service", () => {
+  const read = (COMPATIBILITY: string) => readConfig(compatibilitySettings, { COMPATIBILITY }).compatibility;
+  assert.deepEqual(['0.4', 'legacy', ''].map(read), ['0.4', undefined, undefined]);
 });

@@ -1,10 +1,4 @@
-import {
-  COMPATIBILITY_RULE,
-  ColonnadeError,
-  type Compatibility,
-  isCompatibility,
-  quantity,
-} from '@colonnade/contracts';
+import { ColonnadeError, parseCompatibility, quantity } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
 import { filePath, oneOf, type Parse, plainText, portNumber } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
@@ -121,11 +115,6 @@ export const compatibilitySettings = {
     help: "`0.4` keeps hooks' files, effects and proposed moves as they were in 0.4.0, for scripts that depend on them",
   }),
 };
-
-function parseCompatibility(text: string): Compatibility {
-  if (isCompatibility(text)) return text || undefined;
-  throw new Error(COMPATIBILITY_RULE);
-}
 
 export const logSettings = {
   logLevel: setting('LOG_LEVEL', oneOf(LOG_LEVELS), {

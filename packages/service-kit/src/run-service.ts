@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, warnOfCompatibility } from '@colonnade/contracts';
 import { useLastAddresses } from './last-addresses.ts';
 import { retryStart } from './retry-start.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
@@ -28,6 +28,7 @@ export async function runService(options: {
   process.on('uncaughtException', (err) => exitWithError(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => exitWithError(logger, err, 'unhandled rejection'));
   useLastAddresses();
+  warnOfCompatibility(process.env.COMPATIBILITY, (message) => logger.warn({}, message));
   try {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);

@@ -1,4 +1,4 @@
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, quantity, warnOfCompatibility } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
 import type { Finding, Installation } from '@colonnade/deploy';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -323,4 +323,6 @@ function warnOfTypos(
     const meant = names.includes(name) ? undefined : closest(name, names);
     if (meant !== undefined) say(`warning: no service has the setting ${name}; did you mean ${meant}?`);
   }
+  for (const { COMPATIBILITY } of Object.values(settings))
+    warnOfCompatibility(COMPATIBILITY, (message) => say(`warning: ${message}`));
 }

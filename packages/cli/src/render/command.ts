@@ -1,4 +1,4 @@
-import { readCompatibility } from '@colonnade/contracts';
+import { parseCompatibility, warnOfCompatibility } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 
@@ -41,7 +41,9 @@ export const renderCommand = defineCommand({
   ],
   async run(session, { args: { folder }, options }) {
     const { gpg, grains, secrets, collection } = options;
-    const listsCollections = readCompatibility(session.env) !== '0.4';
+    const { COMPATIBILITY } = session.env;
+    warnOfCompatibility(COMPATIBILITY, (message) => session.out.note(`warning: ${message}`));
+    const listsCollections = parseCompatibility(COMPATIBILITY) !== '0.4';
     if (folder === undefined) {
       if (gpg === undefined)
         throw usageError(
