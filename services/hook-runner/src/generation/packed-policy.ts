@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { type Compatibility, decode, encodeOrdered } from '@colonnade/contracts';
@@ -10,6 +9,7 @@ import {
   type PolicyFolders,
   parseOrigin,
   parsePolicy,
+  readIfThere,
   swapFolders,
   writeNext,
   zOrigin,
@@ -30,12 +30,6 @@ export async function packPolicy(folder: string): Promise<Uint8Array | undefined
   const collections = await readIfThere(path.join(folder, COLLECTIONS_FILE));
   const text = collections === undefined ? pillar : policyText(parsePolicy(pillar, collections));
   return deflateRawSync(`${encodeOrdered(zOrigin, origin)}\n${text}`);
-}
-
-function readIfThere(file: string): Promise<Buffer | undefined> {
-  return readFile(file).catch((error: NodeJS.ErrnoException) =>
-    error.code === 'ENOENT' || error.code === 'ENOTDIR' ? undefined : Promise.reject(error),
-  );
 }
 
 /** Unpacks policies and activates them. */

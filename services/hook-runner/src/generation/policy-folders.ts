@@ -34,11 +34,21 @@ export const POLICY_FILE = 'pillar.json';
  */
 export const COLLECTIONS_FILE = 'colonnade-collections.json';
 
-/** Returns the pillar in a policy folder with its collections, or undefined if there is none. */
+/** Returns the pillar in a policy folder with its collections, or undefined if it is missing or unreadable. */
 export async function readPolicy(folder: string): Promise<{ readonly [name: string]: Value } | undefined> {
   const text = await readFile(path.join(folder, POLICY_FILE)).catch(() => undefined);
   if (text === undefined) return undefined;
-  return parsePolicy(text, await readFile(path.join(folder, COLLECTIONS_FILE)).catch(() => undefined));
+  // Without its list, a generation would be served with memberships that no hook has accepted.
+  return await readIfThere(path.join(folder, COLLECTIONS_FILE)).then(
+    (collections) => parsePolicy(text, collections),
+    () => undefined,
+  );
+}
+
+export function readIfThere(file: string): Promise<Buffer | undefined> {
+  return readFile(file).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' || error.code === 'ENOTDIR' ? undefined : Promise.reject(error),
+  );
 }
 
 export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {

@@ -13,7 +13,7 @@ import { openRunStore } from '../store/run-store.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { createMinionStep } from './minion-step.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
-import { policyFolders, readDigest, repairFolders } from './policy-folders.ts';
+import { COLLECTIONS_FILE, policyFolders, readDigest, readPolicy, repairFolders } from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
@@ -113,6 +113,10 @@ test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the pol
   ]);
   for (const id of IDS)
     assert.equal(await readDigest(world.foldersOf(id).current), store.digests().get('east/a'));
+
+  const { current } = world.foldersOf('c');
+  await mkdir(path.join(current, COLLECTIONS_FILE));
+  assert.equal(await readPolicy(current), undefined, 'an unreadable list must not pass for a missing one');
 });
 
 describe('activating policies in a batch', () => {
