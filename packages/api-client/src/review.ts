@@ -64,11 +64,12 @@ export function reviewOf(reviewed: Reviewed, refusal = 'Refused'): ReviewSection
     secrets: proposed = [],
     ...last
   } = others;
-  // The summary and the approvals show the last six, and the notes repeat `misfits`.
+  // The summary and the approvals show the last six, the notes repeat `misfits`, and the rows repeat `moves`.
   const {
     protections = [],
     notes = [],
     misfits,
+    moves,
     clock,
     digest,
     counts,

@@ -70,6 +70,20 @@ test('a moved pillar is checked like any other, apart from the move', async () =
   }
 });
 
+test("plans list a move's source outside its row, which the CLI of 0.3.0 decodes strictly", async () => {
+  const { send } = await addApp('listed');
+  const place = { scope: 'collection listed', path: 'app2 (moved from collection listed app)' };
+  const moved_from = { scope: 'collection listed', name: 'app' };
+  const ofFiles = await send('plan', 'app2', FORM, ['app', 'app2']);
+  const { id, changes } = await send('apply', 'app2', FORM, ['app', 'app2']);
+  const row = { op: 'update', kind: 'pillar', ...place };
+  assert.deepEqual(changes, [{ ...row, moved_from }]);
+  for (const plan of [ofFiles, await ok(editor, `GET /proposals/${id}/effects`)]) {
+    assert.deepEqual(structuredClone(plan.changes), [{ ...row, secret: true }]);
+    assert.deepEqual(structuredClone(plan.moves), [{ ...place, moved_from }]);
+  }
+});
+
 test('a moved field takes its own references along, but no new ones', async () => {
   const { app, send } = await addApp('fields');
   const { db, ...others } = FORM;

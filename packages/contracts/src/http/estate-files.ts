@@ -101,6 +101,12 @@ export const zChangeRow = z.strictObject({
 });
 export type ChangeRow = z.output<typeof zChangeRow>;
 
+/** The source of a moved or renamed pillar. `scope` and `path` identify its row in `changes`. */
+export const zPlannedMove = zChangeRow.pick({ scope: true, path: true }).extend({
+  moved_from: z.strictObject({ scope: z.string(), name: z.string() }),
+});
+export type PlannedMove = z.output<typeof zPlannedMove>;
+
 /** The changes that the files would make, or have made. */
 export const zPlan = z.strictObject({
   /** For a plan, the clock of the estate that was compared. For an apply, the clock after it. */
@@ -116,6 +122,8 @@ export const zPlan = z.strictObject({
   changes: z.array(zChangeRow),
   /** The number of changes omitted from `changes`. */
   changes_more: int(),
+  /** The moves in `changes`, if any. */
+  moves: z.array(zPlannedMove).optional(),
   /** The first 100 reasons why the files cannot be applied. `line` is the record's line in the request. */
   problems: z.array(
     z.strictObject({ code: z.enum(PLAN_PROBLEMS), line: int().optional(), detail: z.string() }),

@@ -2,17 +2,17 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
-import { zChangeRow, zDigest } from './estate-files.ts';
+import { zChangeRow, zDigest, zPlannedMove } from './estate-files.ts';
 import { operation } from './operation.ts';
 
 /** `overridden` records an emergency write. */
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
-/** Only proposals have the extra field, because the CLI of 0.3.0 rejects unknown ones in the rows of a plan. */
+/** A plan has `moves` instead of the extra field, because the CLI of 0.3.0 rejects unknown fields in a plan's rows. */
 const zProposalRow = zChangeRow.extend({
   /** For a move or a rename: the pillar's previous scope and name. */
-  moved_from: z.strictObject({ scope: z.string(), name: z.string() }).optional(),
+  moved_from: zPlannedMove.shape.moved_from.optional(),
 });
 export type ProposalRow = z.output<typeof zProposalRow>;
 
@@ -92,6 +92,8 @@ export const zProposalPlan = z.strictObject({
   digest: z.string(),
   /** The complete list. An outdated proposal's pillars are compared with the versions that it was based on. */
   changes: z.array(zChangeRow),
+  /** The moves in `changes`, if any. */
+  moves: z.array(zPlannedMove).optional(),
   /** Consequences that `changes` and `effects` do not show. */
   notes: z.array(z.string()),
   /** Omitted unless the caller may read the whole estate. */

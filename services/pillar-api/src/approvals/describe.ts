@@ -4,6 +4,7 @@ import {
   nameScope,
   type ProposalRow,
   readOutline,
+  SECRET_MASK,
 } from '@colonnade/contracts';
 import { type EstateStore, namedCollections, type PillarDraft } from '@colonnade/estate-store';
 import { canonicalText, fromPlain, type Value } from '@colonnade/value';
@@ -98,11 +99,16 @@ export function describePillar(
   if (compatibility === '0.4') {
     // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
     const unseen = visibleRows({ ...described, before: described.after });
-    return [...describePillar(before, undefined), ...describePillar(undefined, after), ...unseen];
+    // If the diff masks a value that is becoming secret, the deletion must not show it.
+    const isMasked = changeRows(described).some((row) => row.before === SECRET_MASK);
+    const deleted = describePillar(before, undefined).map((row) =>
+      isMasked ? { ...row, before: SECRET_MASK } : row,
+    );
+    return [...deleted, ...describePillar(undefined, after), ...unseen];
   }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
   const from = { scope: nameEnv(before.pillarenv), name: before.name };
-  return [{ ...moveRow(described, from), moved_from: from }, ...visibleRows(described)];
+  return [moveRow(described, from), ...visibleRows(described)];
 }
 
 function isMoved(before: PillarDraft, after: PillarDraft): boolean {

@@ -14,6 +14,7 @@ import type { Offered } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { currentReason } from '../estate/reasons.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
+import { separateMoves } from '../git/change-rows.ts';
 import { findOffer } from '../git/offered-secrets.ts';
 import { describeOutdated } from './outdated.ts';
 import { nameOf, type Person } from './people.ts';
@@ -41,12 +42,11 @@ export function nameChanges(
   rows: readonly ProposalRow[],
   more = 0,
 ): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
-  const named = rows.slice(0, CHANGES_NAMED);
-  const moves = named.flatMap(({ scope, path, moved_from: from }) => (from ? { scope, path, from } : []));
+  const { changes, moves } = separateMoves(rows.slice(0, CHANGES_NAMED));
   return {
-    changes: named.map(({ op, kind, scope, path }) => ({ op, kind, scope, path })),
+    changes: changes.map(({ op, kind, scope, path }) => ({ op, kind, scope, path })),
     changesMore: Math.max(0, rows.length - CHANGES_NAMED) + more,
-    moves: moves.length > 0 ? moves : undefined,
+    moves,
   };
 }
 

@@ -41,3 +41,11 @@ test('the source of a move is stored outside its row, so that earlier releases c
   assert.deepEqual(stored.changes, [row]);
   assert.deepEqual(viewChanges(stored), [{ ...row, moved_from: { scope: 'base', name: 'app' } }]);
 });
+
+test('neither form of a move shows a value that is becoming secret', () => {
+  const after = draft('app2', { password: { '!sealed': '00000000000a' } });
+  for (const compatibility of [undefined, '0.4'] as const) {
+    const rows = describePillar(draft('app', { password: 'hunter2' }), after, compatibility);
+    assert.doesNotMatch(JSON.stringify(rows), /hunter2/u, `COMPATIBILITY=${compatibility}`);
+  }
+});

@@ -94,7 +94,7 @@ export function acknowledge(
 export function viewChanges({ changes, moves = [] }: Proposal): ProposalView['changes'] {
   return changes.map((row) => {
     const move = moves.find(({ scope, path }) => scope === row.scope && path === row.path);
-    return move === undefined ? row : { ...row, moved_from: move.from };
+    return move === undefined ? row : { ...row, moved_from: move.moved_from };
   });
 }
 

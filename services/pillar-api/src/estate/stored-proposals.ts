@@ -1,5 +1,5 @@
 // The stored form of a proposal, and how to read it.
-import type { ProposalRow, ProposalState, ProposalView } from '@colonnade/contracts';
+import type { PlannedMove, ProposalState, ProposalView } from '@colonnade/contracts';
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
 import { everyRow } from './estate.ts';
@@ -30,7 +30,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
   protections: readonly ProtectionRecord[];
   changesMore: number;
   /** The sources of the moves in `changes`. They are kept apart because earlier releases reject a row with a new field. */
-  moves?: readonly { scope: string; path: string; from: ProposalRow['moved_from'] }[] | undefined;
+  moves?: readonly PlannedMove[] | undefined;
   /** Missing in proposals from before 0.4.0. */
   trace?: Trace;
   /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */

@@ -1,4 +1,10 @@
-import { type ChangeRow, LIMITS, SECRET_MASK } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  LIMITS,
+  type PlannedMove,
+  type ProposalRow,
+  SECRET_MASK,
+} from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import { isMarker, markersIn, writePath, writeReference } from '@colonnade/value/outline';
 import { stepsOf } from '../effects/rows.ts';
@@ -19,7 +25,7 @@ export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
 const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text']);
 
 /** Returns the rows that fit in a response, with deletions and secrets first. */
-export function showRows(rows: readonly ChangeRow[]): { changes: ChangeRow[]; changes_more: number } {
+export function showRows(rows: readonly ProposalRow[]): { changes: ProposalRow[]; changes_more: number } {
   const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
   const first = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
   return { changes: withinBytes(first), changes_more: rows.length - first.length };
@@ -72,9 +78,23 @@ export function changeRows({ kind, scope, name, before, after, hidden }: Compare
 export function moveRow(
   { kind, scope, name = '', before }: Compared,
   from: { scope: string; name: string },
-): ChangeRow {
+): ProposalRow {
   const path = `${writeReference(name)} (moved from ${from.scope} ${writeReference(from.name)})`;
-  return { op: 'update', kind, scope, path, secret: holdsSecret(before) };
+  return { op: 'update', kind, scope, path, secret: holdsSecret(before), moved_from: from };
+}
+
+/** Lists the sources of moves apart from the rows, for readers that reject a row with a new field. */
+export function separateMoves(rows: readonly ProposalRow[]): {
+  changes: ChangeRow[];
+  moves: PlannedMove[] | undefined;
+} {
+  const moves = rows.flatMap(({ scope, path, moved_from }) =>
+    moved_from ? { scope, path, moved_from } : [],
+  );
+  return {
+    changes: rows.map(({ moved_from: _, ...row }) => row),
+    moves: moves.length > 0 ? moves : undefined,
+  };
 }
 
 function holdsSecret(form: Value = null): boolean {

@@ -6,12 +6,13 @@ import {
   nameScope,
   type Plan,
   type PlanOutcome,
+  type ProposalRow,
 } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { objectOf, orderedText, type Value } from '@colonnade/value';
 import { fingerprintOf } from '../bulk/plan.ts';
 import { isWithheld } from '../effects/tally.ts';
-import { changeRows, moveRow, opOf, showRows } from './change-rows.ts';
+import { changeRows, moveRow, opOf, separateMoves, showRows } from './change-rows.ts';
 import type { Comparison, Difference } from './comparison.ts';
 
 const PROBLEMS = 100;
@@ -25,11 +26,13 @@ export function reportPlan(
   const { estate, differences, problems, notes } = comparison;
   const count = (op: ChangeRow['op']) => differences.filter((one) => opOf(one) === op).length;
   const changes = differences.map(({ planned }) => orderedText(fingerprintOf(planned)));
+  const shown = showRows(differences.flatMap(rowsOf));
   return {
     clock: estate.clock.tick,
     digest: digestOf(changes, effects, held),
     counts: { created: count('create'), updated: count('update'), deleted: count('delete') },
-    ...showRows(differences.flatMap(rowsOf)),
+    ...shown,
+    ...separateMoves(shown.changes),
     problems: problems.slice(0, PROBLEMS).map(({ field: _, ...problem }) => problem),
     problems_more: Math.max(0, problems.length - PROBLEMS),
     notes: notes.slice(0, PROBLEMS),
@@ -57,7 +60,7 @@ function outcomeOf({ problems, secrets }: Comparison, more?: Partial<PlanOutcome
   };
 }
 
-function rowsOf(difference: Difference): ChangeRow[] {
+function rowsOf(difference: Difference): ProposalRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
   const [{ kind }, scope] = [planned, nameScope(difference.scope)];
   const compared = { kind, scope, name: (pillar ?? schema)?.name, before, after, hidden };

@@ -42,6 +42,7 @@ import { viewOutcome } from '../effects/coverage.ts';
 import { actorNamed } from '../estate/pipeline-types.ts';
 import { annotate, currentReason } from '../estate/reasons.ts';
 import { readProposal } from '../estate/stored-proposals.ts';
+import { separateMoves } from '../git/change-rows.ts';
 import { warnOfDrift } from '../git/owners.ts';
 import { createTurns } from '../git/turns.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -139,7 +140,6 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
             readsAll(input.principal),
             config.compatibility,
           );
-      const changes = rows.map(({ moved_from: _, ...row }) => row);
       const notes = readsAll(input.principal)
         ? [...(await notesOnProposal(parts, proposal, records)), ...(planned.facts?.notes ?? [])]
         : [];
@@ -163,7 +163,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         secrets: fileSecrets?.secrets,
         secrets_more: fileSecrets?.secrets_more,
       };
-      return { body: { changes, notes, secrets, ...view, outcome } };
+      return { body: { ...separateMoves(rows), notes, secrets, ...view, outcome } };
     }),
     implement('POST /proposals/:id/approve', (input) =>
       change(input, async (proposal, reviewer) => {
