@@ -7,6 +7,7 @@ import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const CHECK_NAMES = '#!/bin/sh\n! grep -q colonnade: "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\n';
+const REJECT_SHOP = '#!/bin/sh\n! grep -q shop "$RUDDER_POLICIES_DIRECTORY_NEW/colonnade-collections.json"\n';
 
 test('COMPATIBILITY=0.4', async (t) => {
   await using world = await stackForTests({ env: { COMPATIBILITY: '0.4', GENERATION_DEBOUNCE_MS: '50' } });
@@ -43,6 +44,15 @@ test('COMPATIBILITY=0.4', async (t) => {
     await waitFor('the refresh', async () => (await readFile(updated, 'utf8')).includes('east/web-1'));
     await run('generation run --wait');
     const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    assert.deepEqual(reply.ok && reply.collections, ['eu', 'web']);
+  });
+
+  await t.test('a membership that a hook rejects is not served', async () => {
+    await save(`${hooksDir}/policy-generation-node-ready/30-no-shop`, REJECT_SHOP);
+    await write.minion('east', 'web-1', ['shop', 'eu']);
+    await run('generation run --all --wait', 5);
+    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    await write.minion('east', 'web-1', ['web', 'eu']);
     assert.deepEqual(reply.ok && reply.collections, ['eu', 'web']);
   });
 
