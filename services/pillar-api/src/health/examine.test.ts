@@ -113,6 +113,19 @@ test("another user's token is hidden from a caller who may not read tokens", asy
   assert.match(metrics, /^colonnade_health_problem\{check="token",about="theirs"/mu);
 });
 
+test('a lost member is blamed on its own server', async () => {
+  const membersOf = (kind: string) =>
+    [null, 'is down'].map((fault, i) => ({ kind, address: `m${i}`, fault }));
+  const { parts = [] } = await examine({
+    vitals: [
+      { service: 'pillar-api', members: membersOf('MongoDB') },
+      { service: 'pillar-merger', members: membersOf('Sentinel') },
+    ],
+  });
+  const blamedFor = (kind: string) => parts.find(({ problems }) => String(problems).includes(kind))?.name;
+  assert.deepEqual(['MongoDB', 'Sentinel'].map(blamedFor), ['store', 'redis']);
+});
+
 test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
   const bug = () => Promise.reject(new TypeError('quotes a secret'));
   const { titlesOf, problems, warnings, metrics } = await examine({
