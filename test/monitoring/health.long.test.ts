@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -22,16 +22,18 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { examineBridgeKeys, mastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
+import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
 import { makeCa } from '../../services/tls-rotator/test/pki.ts';
 import { outsideOf } from '../events/world.ts';
+import { cliProgram } from '../support/bundles.ts';
 import { watchHealth } from '../support/health.ts';
 import { natsForTests } from '../support/servers.ts';
 import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
 const PATIENT = { limitMs: 120_000, everyMs: 500 };
@@ -154,8 +156,13 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
   await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
   await chmod(hook, 0o644);
-  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u);
-  await rm(hook);
+  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u, 'warnings');
+  await untilGone(/is skipped/u);
+  const veto = path.join(stack.hooksDir, 'node-pre-deletion', '10-vetoes');
+  await mkdir(path.dirname(veto), { recursive: true });
+  await rename(hook, veto);
+  await untilNamed('skipped_hook', /The hook node-pre-deletion\/10-vetoes is skipped/u);
+  await rm(veto);
   await untilGone(/is skipped/u);
   const folder = path.join(stack.hooksDir, 'tls-rotated');
   await rm(folder, { recursive: true, force: true });
@@ -338,7 +345,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   const nkeySeed = seedOf('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
-    { name: 'hook-runner', version: '0.5.0', description: 'leads too' },
+    { name: 'hook-runner', version: VERSION, description: 'leads too' },
     [],
   );
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import type { Compatibility } from '@colonnade/contracts';
 import type { Stack } from './stack.ts';
 
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
@@ -11,14 +12,10 @@ type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'
  * taken. The file contains the paths of secrets, but no secrets.
  * @returns the path of the file
  */
-export async function writeCliEnv({
-  dir,
-  api,
-  nats,
-  exchange,
-  auditLog,
-  secrets,
-}: CliEnvSource): Promise<string> {
+export async function writeCliEnv(
+  { dir, api, nats, exchange, auditLog, secrets }: CliEnvSource,
+  compatibility: Compatibility,
+): Promise<string> {
   const variables = {
     COLONNADE_URL: api.url,
     COLONNADE_TOKEN_FILE: path.join(dir, 'secrets', 'admin-token'),
@@ -26,6 +23,7 @@ export async function writeCliEnv({
     COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
     COLONNADE_AUDIT_LOG: auditLog,
     ...(exchange && { COLONNADE_EXCHANGE_URL: exchange.url }),
+    ...(compatibility && { COMPATIBILITY: compatibility }),
   };
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quote(value)}\n`);
   const file = path.join(dir, 'cli.env');

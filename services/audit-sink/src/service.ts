@@ -13,6 +13,7 @@ import {
 } from '@colonnade/service-kit';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
@@ -32,7 +33,7 @@ export type AuditSinkDeps = { logger: Logger };
 
 const SERVICE = {
   name: 'audit-sink',
-  version: '0.5.0',
+  version: VERSION,
   description: 'Writes the audit stream into a log, and sends it to a webhook.',
 } as const;
 const MEGABYTE = 1024 * 1024;

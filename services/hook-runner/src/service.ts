@@ -13,6 +13,7 @@ import {
 } from '@colonnade/service-kit';
 import { checkWritable, startFitness } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
@@ -164,7 +165,7 @@ function serve(
     failed_events: store.retries.count(),
   });
   return bus.serve(
-    { name: 'hook-runner', version: '0.5.0', description, readVitals, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: VERSION, description, readVitals, onHandled: telemetry.handled },
     routes.map((one) => onlyWhileLeading(one, isHeld)),
   );
 }

@@ -15,6 +15,7 @@ import {
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { findStuckProtections } from './approvals/approvers.ts';
@@ -68,7 +69,7 @@ import { createTaskIdentities } from './tasks/task-identities.ts';
 import { createTaskStates } from './tasks/task-states.ts';
 import { createEvents } from './telemetry.ts';
 
-const SERVICE = { name: 'pillar-api', version: '0.5.0', description: 'Owns the estate; HTTP' } as const;
+const SERVICE = { name: 'pillar-api', version: VERSION, description: 'Owns the estate; HTTP' } as const;
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
   const place = placeOf(config);
@@ -192,7 +193,8 @@ export async function createPillarApi(
     schemas,
     references,
     lifecycle,
-    createGate: (parts) => createGate({ ...parts, hasOlderApi: createOlderApiCheck(bus) }),
+    compatibility: config.compatibility,
+    createGate: (parts) => createGate({ ...parts, config, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>
@@ -270,7 +272,7 @@ export async function createPillarApi(
   const generate = generateRoute({ estate, kms, keys, auditor });
   const readVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    withReadiness(health, createOwnVitals(config, store, events.countRequests)),
+    withReadiness(health, createOwnVitals(config, store, events.countRequests, generator.lastPass)),
     signInSetup.issuerFaults,
   );
   const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];

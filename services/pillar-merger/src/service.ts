@@ -25,6 +25,7 @@ import {
 } from '@colonnade/service-kit';
 import { type Fitness, startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
@@ -287,7 +288,7 @@ function serveBus(
   return bus.serve(
     {
       name: 'pillar-merger',
-      version: '0.5.0',
+      version: VERSION,
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
       readVitals,
       fitness,

@@ -11,6 +11,7 @@ import {
 } from '@colonnade/service-kit';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import type { TlsRotatorConfig } from './config.ts';
 import { type Controller, startController } from './controller.ts';
@@ -32,7 +33,7 @@ export type TlsRotatorDeps = { logger: Logger };
 const LEASE_NAME = 'tls-rotator';
 const SERVICE = {
   name: 'tls-rotator',
-  version: '0.5.0',
+  version: VERSION,
   description: 'Rotates the TLS material of a Kubernetes ingress.',
   // Keep this low, because each plan inspects every node over SSH.
   maxInFlight: 8,

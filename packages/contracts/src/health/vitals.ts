@@ -45,6 +45,16 @@ export const zVitals = z.object({
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
   members: z.array(zMember).optional(),
+  /** Sent only by pillar-api, after 0.5.0: what its last pass over all generated values found, and how long ago. */
+  generated: z
+    .object({
+      age_ms: zAmount,
+      overdue: z.array(
+        z.object({ about: z.string(), count: zAmount, example: z.string(), is_urgent: z.boolean() }),
+      ),
+      authorities: z.array(z.object({ name: z.string(), expires_at_ms: int() })),
+    })
+    .optional(),
   /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
@@ -62,6 +72,7 @@ export const zVitals = z.object({
    * Sent only by hook-runner, since 0.4.0. Earlier versions respond only while they are the leader. `can_lead` is false
    * for a standby that could not take over now. `hooks_digest` covers the names and contents of the enabled hooks.
    * `skipped_hooks`, since 0.5.0, names as `EVENT/NAME` the files that look like hooks but cannot be executed.
+   * `skipped_vetoes`, which 0.5.0 doesn't send, repeats those whose event can veto.
    */
   hook_runner: z
     .object({
@@ -69,6 +80,7 @@ export const zVitals = z.object({
       can_lead: z.boolean(),
       hooks_digest: z.string(),
       skipped_hooks: z.array(z.string()).optional(),
+      skipped_vetoes: z.array(z.string()).optional(),
     })
     .optional(),
   /** Sent by pillar-api and crypto-kms, since 0.4.0: each sign-in issuer, and why the process cannot use it. */
@@ -98,26 +110,4 @@ export const zVitals = z.object({
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The vitals that each service supplies itself. The bus adds the rest. */
-export type OwnVitals = Partial<
-  Pick<
-    Vitals,
-    | 'disks'
-    | 'certificates'
-    | 'unreadable'
-    | 'unready'
-    | 'requests'
-    | 'webhook_records'
-    | 'members'
-    | 'expiry_stages'
-    | 'master_tokens'
-    | 'failed_events'
-    | 'hook_runner'
-    | 'issuers'
-    | 'root_key'
-    | 'bridge_keys'
-    | 'bridge_fault'
-    | 'redis_refusals'
-    | 'salt_box_fault'
-    | 'salt_box_subscribers'
-  >
->;
+export type OwnVitals = Partial<Omit<Vitals, 'service' | 'host' | 'clock_ms' | 'unanswered' | 'flows'>>;

@@ -2,6 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   clipText,
+  demote,
   type Finding,
   HEALTH_CHECKS,
   type HookFolder,
@@ -11,6 +12,7 @@ import {
   LIMITS,
   plural,
   quantity,
+  toColonnadeError,
   VETO_EVENTS,
   type Vitals,
   type zHookRunView,
@@ -18,45 +20,66 @@ import {
 import type { z } from 'zod';
 
 type Run = z.output<typeof zHookRunView>;
+type Hooks = Awaited<ReturnType<typeof readHooks>>;
 
 const DETAIL_CHARS = 400;
 
-/**
- * Reports hooks that failed in the past day and have not succeeded since, and the last generation if it left minions
- * out of date.
- * @throws ColonnadeError `unavailable`
- */
-export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<Finding[]> {
+/** @throws ColonnadeError `unavailable` */
+export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
   const { events } = await bus.request(hooksList, {}, call);
   // A hook that vetoes a deletion is doing its job.
   const used = events.filter(
     ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
   );
   const histories = await Promise.all(
-    used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
+    used.map(({ event }) => {
+      const latest = { event, limit: LIMITS.healthHookRuns };
+      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((thrown: unknown) => {
+        // An older hook-runner rejects `unresolved`.
+        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        return bus.request(hooksHistory, latest, call);
+      });
+    }),
   );
-  const problems = [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
-  if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
+  return { events, histories, last };
+}
+
+/** Reports hooks that failed in the past day and have not succeeded since. */
+export function judgeHooks({ events, histories }: Hooks): Finding[] {
+  return [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
+}
+
+export function judgeGeneration({ last }: Hooks): Finding[] {
+  if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return [];
   const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
   const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
   const said = [last.status === 'failed' && outcome, `Run "colonnade generation get ${last.id}" to see why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
-  return [...problems, last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
+  return [last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
 
-/** Reports hooks that never fail because they never run, which also means that they veto nothing. */
+/** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
 export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): Finding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
-    (hook_runner?.skipped_hooks ?? []).map((hook) => ({ hook, host })),
+    (hook_runner?.skipped_hooks ?? []).map((hook) => ({
+      hook,
+      host,
+      mayVeto: hook_runner?.skipped_vetoes?.includes(hook) ?? true,
+    })),
   );
   return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, seen]) => {
     const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
-    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file.`;
-    return { check: 'skipped_hook', about: hook, problem: { urgency: 'soon', title, detail } };
+    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
+    const found: Finding = {
+      check: 'skipped_hook',
+      about: hook,
+      problem: { urgency: 'soon', title, detail },
+    };
+    return seen.some(({ mayVeto }) => mayVeto) ? found : demote(found);
   });
 }
 

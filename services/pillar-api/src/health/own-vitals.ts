@@ -4,19 +4,12 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { PillarApiConfig } from '../config.ts';
 
-type Settings = Pick<PillarApiConfig, 'store'> &
-  Partial<
-    Pick<
-      PillarApiConfig,
-      'storeCaFile' | 'storeCertificateKeyFile' | 'natsUrl' | 'natsCaFile' | 'exchangeUrl' | 'exchangeCaFile'
-    >
-  >;
-
 /** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
 export function createOwnVitals(
-  config: Settings,
+  config: PillarApiConfig,
   estate: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
+  lastPass: () => OwnVitals['generated'],
 ): () => Promise<OwnVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   const read = createVitalsReader({
@@ -31,6 +24,7 @@ export function createOwnVitals(
   return async () => ({
     ...(await read()),
     requests: await countRequests(),
+    generated: lastPass(),
     members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),
   });
 }

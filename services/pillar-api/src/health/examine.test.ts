@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ColonnadeError, hooksGenerations, hooksHistory, startCall, type Vitals } from '@colonnade/contracts';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { createMetrics } from '@colonnade/service-kit';
+import { tempDir } from '../../../../test/support/temp.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import { createHealthTelemetry } from '../health-telemetry.ts';
+import { createExaminer } from './examine.ts';
+import { reportHealth } from './report.ts';
+
+type Given = { vitals?: Partial<Vitals>[]; survey?: object; bus?: object; store?: object; parts?: object };
+
+/** Examines an empty store, and a bus on which only hook-runner answers. */
+async function examine(given: Given) {
+  await using dir = await tempDir('examine');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const metrics = createMetrics('pillar-api');
+  const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
+  const survey = {
+    services: [{ name: 'hook-runner' }],
+    vitals: (given.vitals ?? [{}]).map((one) => ({ service: 'hook-runner', host: 'a', ...nothing, ...one })),
+    streams: [],
+    consumers: [],
+    notes: { certificates: [], placement: [], minimums: {} },
+    ...given.survey,
+  };
+  const examination = await createExaminer({
+    store: { ...store, ...given.store },
+    bus: { survey: async () => survey, request: async () => ({ events: [], generations: [] }), ...given.bus },
+    config: { outboxMaxAgeMs: 1000, masterSilenceS: 0 },
+    events: { examined: createHealthTelemetry(metrics), jobFailed() {} },
+    evidence: { gap() {} },
+    generator: { lastPass() {} },
+    findEmergencies: async () => [],
+    findStuckProtections: async () => [],
+    ...given.parts,
+  } as unknown as Parameters<typeof createExaminer>[0])(startCall(60_000));
+  const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
+  const titlesOf = (name: string) =>
+    report.problems.filter(({ check }) => check === name).map((one) => one.title);
+  return { ...report, titlesOf, metrics: await metrics.render() };
+}
+
+test('a rejected minion is listed once, but has the series of both checks', async () => {
+  const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
+  const { titlesOf, metrics } = await examine({
+    bus: {
+      request: async (asked: unknown) => (asked === hooksGenerations ? { generations } : { events: [] }),
+    },
+    store: {
+      getMinion: async () => ({}),
+      findMinionStates: async (_: string, filter: object) => ('isRejected' in filter ? [{ id: 'web' }] : []),
+    },
+  });
+  assert.deepEqual([titlesOf('rejected').length, titlesOf('generation')], [1, []]);
+  assert.match(metrics, /^colonnade_health_problem\{check="generation",about="last".* 2$/mu);
+  assert.match(metrics, /^colonnade_health_problem\{check="rejected"/mu);
+});
+
+test('a slow hook, and a skipped one that cannot veto, are warnings that keep their series', async () => {
+  const skipped_vetoes = ['node-pre-deletion/10-guard'];
+  const skipped_hooks = [...skipped_vetoes, 'pillar-changed/common.sh'];
+  const { titlesOf, warnings, metrics } = await examine({
+    vitals: [
+      {
+        hook_runner: { role: 'leader', can_lead: true, hooks_digest: '', skipped_hooks, skipped_vetoes },
+        flows: [{ name: 'hook', about: 'pillar-changed/10-slow', waiting_ms: 70_000 }],
+      },
+    ],
+  });
+  assert.deepEqual(titlesOf('skipped_hook'), ['The hook node-pre-deletion/10-guard is skipped']);
+  assert.deepEqual(titlesOf('waiting'), []);
+  assert.match(String(warnings), /^The hook pillar-changed\/common\.sh is skipped.*10-slow have waited/u);
+  assert.match(metrics, /^colonnade_health_problem\{check="skipped_hook",about="pillar-changed.* 1$/mu);
+  assert.match(metrics, /^colonnade_health_problem\{check="waiting".* 1$/mu);
+});
+
+const fail = () => Promise.reject(new ColonnadeError('unavailable', 'no answer'));
+
+test('a failed read of a stream hides no other problem', async () => {
+  const ends = { firstSeq: 1, lastSeq: 9, firstAtMs: 0, lastAtMs: 0, seenAtMs: 3_600_000 };
+  const stream = { ...ends, messages: 9, bytes: 99, maxBytes: 100, behind: [] };
+  const reader = { name: 'hook-runner', pending: 4, unacknowledged: 0, readers: 1, handledSeq: 5 };
+  const { titlesOf, metrics, parts } = await examine({
+    vitals: [{ disks: [{ folder: '/state', free_bytes: 0, total_bytes: 100 }] }],
+    survey: {
+      streams: ['EVENTS', 'EVENTS_EXTERNAL'].map((name) => ({ name, ...stream })),
+      consumers: [{ stream: 'EVENTS_EXTERNAL', ...reader }],
+    },
+    bus: { readStream: fail },
+  });
+  assert.deepEqual(titlesOf('stream'), ['The stream EVENTS is 99 % full']);
+  assert.deepEqual([titlesOf('service').length, titlesOf('unknown').length], [4, 2]);
+  assert.deepEqual(parts?.find(({ name }) => name === 'hook-runner')?.problems, [
+    'The disk of hook-runner on a has 0 MiB free',
+    'Messages for EVENTS_EXTERNAL/hook-runner have waited for 60 minutes',
+  ]);
+  assert.match(metrics, /^colonnade_health_problem\{check="disk"/mu);
+});
+
+test('streams are not reported as missing while NATS may be electing a leader', async () => {
+  const { parts } = await examine({ survey: { storageFault: 'no leader' } });
+  assert.deepEqual(parts?.find(({ name }) => name === 'nats')?.problems, ['A NATS stream is not responding']);
+});
+
+test("another user's token is hidden from a caller who may not read tokens", async () => {
+  const listTokens = async () => [
+    { id: 'theirs', name: 'ci', createdAtMs: 0, expiresAtMs: Date.now() + 3_600_000 },
+  ];
+  const { titlesOf, ends, metrics } = await examine({ store: { listTokens } });
+  assert.deepEqual([titlesOf('token'), ends], [[], []]);
+  assert.match(metrics, /^colonnade_health_problem\{check="token",about="theirs"/mu);
+});
+
+test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
+  const bug = () => Promise.reject(new TypeError('quotes a secret'));
+  const { titlesOf, problems, warnings, metrics } = await examine({
+    store: { listTokens: fail, listCollections: bug, readOutbox: async () => [{ timeMs: 0 }] },
+    parts: { findEmergencies: bug },
+  });
+  assert.equal(titlesOf('outbox').length, 1);
+  assert.match(String(titlesOf('unknown')), /^[^,]* for token,[^,]* for emergency$/u);
+  assert.match(String(warnings), /^The check "unplaced" failed/u);
+  assert.match(metrics, /^colonnade_health_warning\{check="unplaced"/mu);
+  assert.doesNotMatch(JSON.stringify([problems, warnings]), /secret/u);
+});
+
+test('an outage is one problem, however many checks it stops', async () => {
+  const store = { readOutbox: fail, listMasters: fail, listTokens: fail };
+  const { problems, parts = [] } = await examine({ bus: { survey: fail }, store });
+  assert.equal(problems.length, 2);
+  assert.deepEqual(
+    parts.flatMap(({ name, problems }) => problems.map((title) => `${name}: ${title}`)),
+    ['nats: NATS is unreachable', 'store: The store is unreachable'],
+  );
+});
+
+test('hook-runner is asked for its unresolved failure, and an older one for its latest runs', async () => {
+  const event = 'key-changed';
+  const failed = { event, subject: 'a', status: 'error', begun_at: new Date().toISOString(), results: [] };
+  for (const isOlder of [false, true]) {
+    const request = async (endpoint: unknown, { unresolved = false }) => {
+      if (endpoint !== hooksHistory) return { events: [{ event, hooks: [{}] }], generations: [] };
+      if (isOlder && unresolved) throw new ColonnadeError('bad_request', 'unknown field');
+      return { runs: isOlder || unresolved ? [failed] : [] };
+    };
+    assert.equal((await examine({ bus: { request } })).titlesOf('hook').length, 1);
+  }
+});
+
+test('the latest pass over the generated values counts, whichever replica made it', async () => {
+  const overdue = [{ about: 'db', count: 2, example: 'no CA', is_urgent: true }];
+  const titlesIfFailed = async (age_ms: number) => {
+    const passes = [
+      { age_ms: 5000, overdue: [] },
+      { age_ms, overdue },
+    ];
+    const vitals = passes.map((pass) => ({ generated: { ...pass, authorities: [] } }));
+    return (await examine({ vitals })).titlesOf('generated');
+  };
+  assert.deepEqual(await titlesIfFailed(1000), ['2 generated values of db cannot be created']);
+  assert.deepEqual(await titlesIfFailed(9000), []);
+});
