@@ -14,6 +14,7 @@ export function limitsPage(): string {
     'Limits',
     'To see the limits and rates of a running pillar-api, use `colonnade limits` or `GET /limits`. You can adjust the rates for your installation in the [settings](settings.md).',
     table(['what', 'limit', 'name'], rows),
+    'The command and the route also list four thresholds of `colonnade health`: `healthWarningMs` (before a token expires), `freeDiskBytes`, `backupAgeMs` and `healthWebhookMs`. `healthBacklog` and `failedMerges` remain for older scripts, and no longer limit anything.',
   );
 }
 

@@ -29,7 +29,6 @@ const BREAKS: Readonly<Record<string, readonly RegExp[]>> = {
 /** The other changes of 0.5, which the setting doesn't cover. */
 const NOT_RESTORED = [
   /^GET \/limits .* > recipesPerMinion: changed/u,
-  /^GET \/limits .* > (?:failedMerges|freeDiskBytes|backupAgeMs|health(?:WarningMs|Backlog|WebhookMs)): lost/u,
   /with a rejected minion .*"title":"(?:The last generation failed|One minion keeps its old policies)"/u,
 ];
 

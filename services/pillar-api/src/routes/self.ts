@@ -1,8 +1,19 @@
-import { LIMITS } from '@colonnade/contracts';
+import { HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
 import { readEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
 import { type Decoded, implement, operationOf, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
+
+/** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
+const HEALTH_LIMITS = {
+  healthWarningMs: HEALTH_CHECKS.token.limits.leftMs,
+  freeDiskBytes: HEALTH_CHECKS.disk.limits.freeBytes,
+  backupAgeMs: HEALTH_CHECKS.backup.limits.ageMs,
+  healthWebhookMs: HEALTH_CHECKS.webhook.limits.failingMs,
+  // These two keep their last values. `health` now judges a backlog by its age, and counts all failed minions.
+  healthBacklog: 10_000,
+  failedMerges: 100,
+};
 
 /** Routes that support user interfaces: the change stream, the caller's identity and the limits. */
 export function selfRoutes({ changes, config }: Parts): readonly Route[] {
@@ -29,7 +40,7 @@ export function selfRoutes({ changes, config }: Parts): readonly Route[] {
         events_per_minute: config.eventsPerMinute,
         change_streams: LIMITS.changeStreams,
       };
-      return { body: { limits: LIMITS, rates } };
+      return { body: { limits: { ...LIMITS, ...HEALTH_LIMITS }, rates } };
     }),
   ];
 }
