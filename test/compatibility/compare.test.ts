@@ -49,3 +49,23 @@ test('an exception covers only its own step, and needs both a difference and a r
   assert.match(judge([], [exception]).join(), /matches nothing/u);
   assert.match(judge(found, [{ ...exception, wasWrongBecause: '' }]).join(), /must say why/u);
 });
+
+test('rows keep their order, unless random IDs may decide it', () => {
+  assert.deepEqual(ofOutput('a\nb', 'a\nnew\nb'), []);
+  assert.deepEqual(ofOutput('a\nb', 'b  new\na  new'), ['step > stdout: moved "b"']);
+  assert.deepEqual(ofOutput('{"items":[1,2]}', '{"items":[2,1]}'), ['step > stdout > items: moved 2']);
+  const items = ['a', 'b'].map((name) => ({ name, id: '89b8207d6f38' }));
+  assert.deepEqual(ofOutput(JSON.stringify({ items }), JSON.stringify({ items: items.toReversed() })), []);
+});
+
+test('a served pillar keeps the order of its keys', () => {
+  assert.deepEqual(differences({ pillar: '{"a":{"b":1,"c":2}}' }, { pillar: '{"a":{"c":2,"b":1}}' }), [
+    'step > pillar > a: moved "c"',
+  ]);
+});
+
+test('nothing may be added to a bare value', () => {
+  for (const step of ['pillar reveal a --field b', 'pillar get a --value-only'])
+    for (const stdout of ['x\nDone.\n', 'x  (secret)\n', ' x\n'])
+      assert.equal(compare({ [step]: { stdout: 'x\n' } }, { [step]: { stdout } }).length, 1);
+});

@@ -2,8 +2,10 @@ import { isFields, normalize } from './normalize.ts';
 import type { Recording } from './record.ts';
 import type { Fields, Json } from './scenario/step.ts';
 
-/** The fields that hold a pillar or a part of one, in which nothing may be added or reordered. */
+/** The fields that hold a pillar or a part of one, in which nothing may be added, and lists keep their order. */
 const PILLAR = /^(?:pillar|value|outline|before|after)$|pillar\.json$|\.sls$/u;
+/** The steps whose rows may be ordered by timing or by random IDs. */
+const UNORDERED = /^(?:health|status|audit|events list|token list|changes|GET \/keys)\b/u;
 
 /**
  * Lists what disappeared or changed between two recordings, each as `STEP > PATH: WHAT`. Additions count
@@ -23,7 +25,7 @@ function compareValues(before: Json, after: Json | undefined, path: Path): strin
   if (after === undefined) return [describe(path, 'lost', before)];
   if (isFields(before) && isFields(after)) return compareFields(before, after, path);
   if (Array.isArray(before) && Array.isArray(after) && !isInPillar(path))
-    return compareLists(before, after, path);
+    return [...compareLists(before, after, path), ...findMoved(orderedRows(before, path), after, path)];
   return JSON.stringify(before) === JSON.stringify(after)
     ? []
     : [describe(path, 'changed from', before, after)];
@@ -31,7 +33,9 @@ function compareValues(before: Json, after: Json | undefined, path: Path): strin
 
 function compareFields(before: Fields, after: Fields, path: Path): string[] {
   const added = isInPillar(path) ? Object.keys(after).filter((key) => !Object.hasOwn(before, key)) : [];
+  const ordered = path[1] === 'pillar' ? Object.keys(before) : [];
   return [
+    ...findMoved(ordered, Object.keys(after), path),
     ...Object.entries(before).flatMap(([key, value]) => compareValues(value, after[key], [...path, key])),
     ...added.map((key) => describe(path, 'gained', key)),
   ];
@@ -56,6 +60,26 @@ function compareLists(before: readonly Json[], after: readonly Json[], path: Pat
     take(candidates.indexOf(closest));
     return closest;
   });
+}
+
+/** The rows whose order a script can rely on: piped lines, and listed items that have no random ID. */
+function orderedRows(rows: readonly Json[], [step = '', ...place]: Path): readonly Json[] {
+  if (UNORDERED.test(step)) return [];
+  if (place.join() === 'stdout') return rows;
+  if (!/^(?:stdout|body),(?:items|scopes)$/u.test(place.join())) return [];
+  return rows.filter((row) => !/<(?:uu)?id>/u.test(JSON.stringify(row)));
+}
+
+/** Reports the first item that is still there, but no longer follows the ones that it used to. */
+function findMoved(before: readonly Json[], after: readonly Json[], path: Path): string[] {
+  let last = 0;
+  for (const item of before) {
+    const matches = after.map((one) => one === item || isKept(item, one, path));
+    if (!matches.includes(true)) continue;
+    last = matches.indexOf(true, last);
+    if (last < 0) return [describe(path, 'moved', item)];
+  }
+  return [];
 }
 
 /** A line may gain columns at its end, where they don't move the others. */

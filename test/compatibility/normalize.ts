@@ -23,6 +23,8 @@ const VOLATILE = /^(?:clock|COLONNADE_EVENT_CLOCK|number|ms|stamp|\w+_b64|detail
 /** The counters in `health` and `status`. */
 const TRAFFIC =
   /^(?:messages|bytes|count|waiting|requests|pending|unacknowledged|redelivered|readers|id|\w+(?:Ms|Seq))$/u;
+/** The steps whose whole output a script uses as one value. */
+const BARE_VALUE = /^pillar reveal .*--field|--value-only/u;
 
 /** @param isBaseline whether this is the earlier of the two versions */
 export function normalize(recording: Recording, isBaseline: boolean): Fields {
@@ -35,6 +37,7 @@ function normalizeResult(result: Fields, step: string, isBaseline: boolean): Jso
     // Only a problem document is meant for scripts.
     if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
     if (key !== 'stdout') return mask(value);
+    if (BARE_VALUE.test(step)) return value;
     const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
     return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
   });
