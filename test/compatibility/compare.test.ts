@@ -20,6 +20,7 @@ for (const [before, after, expected] of [
   ['{"a":1}', '{}', ' > a: lost 1'],
   ['{"a":1}', '{"a":"1"}', ' > a: changed from 1 to "1"'],
   ['{"a":1.0}', '{"a":1}', ' > a: changed from "<number 1.0>" to 1'],
+  ['9223372036854775807', '9223372036854776000', ': lost "9223372036854775807"'],
   ['{"clock":1}', '{"clock":"1"}', ' > clock: changed from "<number>" to "<string>"'],
   ['[{"a":1},{"a":1}]', '[{"a":1}]', ': lost {"a":1}'],
   ['a  b', 'a  new  b', ': lost "a  b"'],

@@ -5,7 +5,7 @@ import type { Fields, Json } from './scenario/step.ts';
 /** The fields that hold a pillar or a part of one, in which nothing may be added, and lists keep their order. */
 const PILLAR = /^(?:pillar|value|outline|before|after)$|pillar\.json$|\.sls$/u;
 /** The steps whose rows may be ordered by timing or by random IDs. */
-const UNORDERED = /^(?:health|status|audit|events list|token list|changes|GET \/keys)\b/u;
+const UNORDERED = /^(?:health|status|audit|events list|token list|changes|plan|proposal get|GET \/keys)\b/u;
 
 /**
  * Lists what disappeared or changed between two recordings, each as `STEP > PATH: WHAT`. Additions count

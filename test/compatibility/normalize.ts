@@ -14,7 +14,8 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\b\d+ ms\b/gu, '<duration>'],
   [/(?<=127\.0\.0\.1:)\d+/gu, '<port>'],
   [/(?<![\d.])\d+\.\d+\.\d+(?![\d.])/gu, '<version>'],
-  [/\b(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
+  // No ID has 19 digits, so the scenario can use that length for an integer that must not be rounded.
+  [/\b(?!\d{19}\b)(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
   [/-----BEGIN .*-----/gsu, '<pem>'],
 ];
 

@@ -14,7 +14,9 @@ export const LEFT_OUT: Readonly<Record<string, string>> = {
 };
 
 const PILLARS = [
-  write('pillar create ntp --base --value \'{"servers": ["a", "b"], "big": 1e30}\''),
+  write(
+    'pillar create ntp --base --value \'{"servers": ["a", "b"], "big": 1e30, "exact": 9223372036854775807}\'',
+  ),
   write('pillar set ntp --base --field port --value 123 --json'),
   ...readBoth('pillar get ntp --base', 'history ntp --base', 'diff ntp --base', 'pillar impact ntp --base'),
   ...readBoth(
