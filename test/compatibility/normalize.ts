@@ -14,7 +14,8 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\b\d+ ms\b/gu, '<duration>'],
   [/(?<=127\.0\.0\.1:)\d+/gu, '<port>'],
   [/(?<![\d.])\d+\.\d+\.\d+(?![\d.])/gu, '<version>'],
-  [/\b(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
+  // No ID has 19 digits, so the scenario can use that length for an integer that must not be rounded.
+  [/\b(?!\d{19}\b)(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
   [/-----BEGIN .*-----/gsu, '<pem>'],
 ];
 
@@ -23,6 +24,8 @@ const VOLATILE = /^(?:clock|COLONNADE_EVENT_CLOCK|number|ms|stamp|\w+_b64|detail
 /** The counters in `health` and `status`. */
 const TRAFFIC =
   /^(?:messages|bytes|count|waiting|requests|pending|unacknowledged|redelivered|readers|id|\w+(?:Ms|Seq))$/u;
+/** The steps whose whole output a script uses as one value. */
+const BARE_VALUE = /^pillar reveal .*--field|--value-only/u;
 
 /** @param isBaseline whether this is the earlier of the two versions */
 export function normalize(recording: Recording, isBaseline: boolean): Fields {
@@ -35,6 +38,7 @@ function normalizeResult(result: Fields, step: string, isBaseline: boolean): Jso
     // Only a problem document is meant for scripts.
     if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
     if (key !== 'stdout') return mask(value);
+    if (BARE_VALUE.test(step)) return value;
     const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
     return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
   });
