@@ -34,7 +34,9 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
  */
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
   const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
-  console.log(`\n${tally.results.length} files in ${timesOf({ durationMs, processorMs })}`);
+  console.log(
+    `\n${tally.results.length} ${tally.results.length === 1 ? 'file' : 'files'} in ${timesOf({ durationMs, processorMs })}`,
+  );
   for (const { file, failures, skips, durationMs } of tally.results) {
     if (durationMs > longestFileMinutes * 60_000) {
       console.log(
