@@ -47,7 +47,7 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
 
   await t.test('is refused if one of them is named pillars', async () => {
     await db.collection('pillars').insertOne({ height: 3 });
-    const message = /^nothing was changed: shop\.pillars holds another program's .*choose another database$/u;
+    const message = /^nothing was changed: shop\.pillars holds another program's .*choose another database/u;
     await assert.rejects(checkOutsideEstate(site, [], []), { code: 'misconfigured', message });
     await assert.rejects(requireEmptyDatabase(site), { code: 'misconfigured', message });
     assert.equal((await db.collections()).length, 2);

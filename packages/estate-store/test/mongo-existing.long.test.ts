@@ -73,6 +73,8 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
       const copied = await copyStore(source, place).catch((thrown) => thrown);
       assert.deepEqual(await dump(db), earlier);
       assert.match(copied.message, new RegExp(`${place.database}\\.pillars.*another program`, 'u'));
+      assert.match(copied.message, /: choose another database/u);
+      assert.doesNotMatch(copied.message, /drop|remove/u);
       await assert.rejects(openMongoStore(place), { code: 'misconfigured' });
       assert.deepEqual(await dump(db), earlier);
     });
@@ -112,7 +114,10 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
     {
       await using _refusing = await refuse('saslContinue');
       assert.equal(await inspectMongo(place, apiRole(ours)), undefined);
-      await assert.rejects(openMongoStore(place), { code: 'misconfigured', message: /password/u });
+      await assert.rejects(openMongoStore(place), {
+        code: 'misconfigured',
+        message: /password.*authSource/u,
+      });
     }
     const warnings: string[] = [];
     await using _store = await openMongoStore({ ...place, onWarning: (text) => warnings.push(text) });
@@ -128,7 +133,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
     assert.equal(down.role, 'arbiter');
   });
 
-  test('store copy presents a client certificate', async () => {
+  test('store copy presents a client certificate, and errors name a missing or incomplete one', async () => {
     await using dir = await tempDir('certificates');
     const ca = await makeAuthority(dir.path, 'ca');
     const own = await ca.issue('client');
@@ -140,5 +145,18 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
     const files = ['--ca-file', ca.certFile, '--certificate-key-file', clientFile];
     const args = [programOf('colonnade'), 'store', 'copy', ...places, ...files];
     assert.match((await promisify(execFile)(process.execPath, args)).stdout, /masters +1 rows/u);
+
+    const open = (more: object) =>
+      openMongoStore({
+        ...placeOf(),
+        url: strict.url,
+        selectTimeoutMs: 500,
+        tls: { caFile: ca.certFile, ...more },
+      });
+    await assert.rejects(open({}), { code: 'unavailable', message: /client certificate/u });
+    await assert.rejects(open({ certificateKeyFile: own.certFile }), {
+      code: 'misconfigured',
+      message: `${own.certFile} must be a readable PEM file with both a certificate and its key`,
+    });
   });
 });

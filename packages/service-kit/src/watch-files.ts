@@ -42,7 +42,10 @@ export function checkKeyPair(certFile: string, keyFile = certFile): void {
   try {
     createSecureContext({ cert: [readFileSync(certFile)], key: [readFileSync(keyFile)] });
   } catch (cause) {
-    const message = `the certificate in ${certFile} and the key in ${keyFile} are unreadable, or do not match`;
+    const message =
+      certFile === keyFile
+        ? `${certFile} must be a readable PEM file with both a certificate and its key`
+        : `the certificate in ${certFile} and the key in ${keyFile} are unreadable, or do not match`;
     throw new ColonnadeError('misconfigured', message, { cause });
   }
 }

@@ -1,5 +1,5 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
-import { MongoError, MongoNetworkError, MongoServerError } from 'mongodb';
+import { MongoError, MongoNetworkError, MongoServerError, MongoServerSelectionError } from 'mongodb';
 
 const UNAUTHORIZED = 13;
 const AUTHENTICATION_FAILED = 18;
@@ -12,7 +12,7 @@ const LOCK_TIMEOUT = 24;
 const INTERRUPTED = 11601;
 
 export const OTHER_INDEX =
-  "another program's index has different options and conflicts with one of Colonnade's: drop it";
+  "another program's index has different options and conflicts with one of Colonnade's: ask its owner to change it, or choose another database";
 
 /** TransactionTooLarge, TransactionTooLargeForCache. */
 const TOO_LARGE = [257, 388];
@@ -35,7 +35,11 @@ const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
   ],
   [
     AUTHENTICATION_FAILED,
-    { code: 'misconfigured', message: 'the database rejected the user name or password' },
+    {
+      code: 'misconfigured',
+      message:
+        "the database rejected the user name or password: check them, and that the URL's authSource names the user's database",
+    },
   ],
   [73, { code: 'misconfigured', message: 'the database or collection name is invalid' }],
   [85, { code: 'misconfigured', message: OTHER_INDEX }],
@@ -72,6 +76,14 @@ export function toMongoStoreError(thrown: unknown): ColonnadeError {
   const fault = unwrapBulkError(thrown);
   const { code, message } = classify(fault);
   return new ColonnadeError(code, message, { cause: describe(fault) });
+}
+
+/** Explains a failed first connection over TLS. MongoDB hangs up on a client without a certificate, and gives no reason. */
+export function withTlsAdvice(thrown: unknown): unknown {
+  if (!(thrown instanceof MongoServerSelectionError)) return thrown;
+  const message =
+    'the database cannot be reached: if it is running, check its address, its CA, and whether it requires a client certificate';
+  return new ColonnadeError('unavailable', message, { cause: describe(thrown) });
 }
 
 /** Unwraps the network error of a bulk write, which the driver misreports as a server error. */

@@ -3,6 +3,7 @@ import type { Connection } from './connection.ts';
 import { conflictsWithOurs, INDEX } from './schema.ts';
 
 const OUR_FIELDS: ReadonlySet<string> = new Set(Object.values(INDEX).flatMap(Object.keys));
+const ADVICE = 'choose another database';
 
 /**
  * Describes why an estate must not be created in this database, without writing anything.
@@ -15,29 +16,29 @@ export async function findForeignUse(connection: Connection, adopts = false): Pr
   // The clock is read last, because another process may be creating the estate and its first pillars.
   if (use === undefined || (await meta.findOne({ _id: 'clock' }, connection.limit)) !== null)
     return undefined;
-  return `${pillars.namespace} ${use}, or choose another database`;
+  return `${pillars.namespace} ${use}`;
 }
 
 async function describeUse({ db, tables, limit }: Connection, adopts: boolean): Promise<string | undefined> {
   const name = tables.pillars.collectionName;
   const [found] = await db.listCollections({ name }, { nameOnly: false }).toArray();
   if (found === undefined) return undefined;
-  if (found.type !== 'collection') return `is another program's ${found.type}: drop it`;
+  if (found.type !== 'collection') return `is another program's ${found.type}: ${ADVICE}`;
   const pillars = db.collection(name);
   const isCopy = (await tables.meta.findOne({ _id: 'copy' }, limit)) !== null;
   // Every pillar that an interrupted copy left behind has a pid. No index finds the others, so there is no time limit.
   if (!adopts && (await pillars.findOne(isCopy ? { pid: null } : {}, { hint: INDEX.id })) !== null)
-    return "holds another program's pillars: adopt them first";
+    return `holds another program's documents: ${ADVICE} or, if they are Salt pillars, adopt them first`;
   const indexes = await pillars.indexes();
   const conflict = indexes.find(conflictsWithOurs);
   if (conflict)
-    return `has another program's index ${conflict.name}, whose options differ from ours: drop it`;
+    return `has another program's index ${conflict.name}, whose options differ from ours: ${ADVICE}, or ask its owner to change the index`;
   // An empty collection that was prepared for pillars, as Salt.Box's is, can be shared.
   if (adopts || indexes.some(({ key }) => 'tgt_type' in key)) return undefined;
   const foreign = indexes.find(({ key }) => !Object.keys(key).some((field) => OUR_FIELDS.has(field)));
-  if (foreign) return `has another program's index ${foreign.name}: drop it`;
+  if (foreign) return `has another program's index ${foreign.name}: ${ADVICE}`;
   const validator = JSON.stringify(found.options?.validator ?? {});
   return validator === '{}' || validator.includes('tgt_type')
     ? undefined
-    : "has another program's validator: remove it";
+    : `has another program's validator: ${ADVICE}`;
 }

@@ -33,6 +33,8 @@ const LEAST_BYTES: Readonly<Record<string, number>> = {
   'proto-max-bulk-len': LIMITS.redisBulkBytes,
   'client-query-buffer-limit': LIMITS.redisQueryBufferBytes,
 };
+/** Changing these can cost another application its data. */
+const RETENTION = ['save', 'appendonly', 'maxmemory-policy'];
 const MIN_MAJOR = 7;
 
 /**
@@ -80,6 +82,10 @@ function checkSettings(settings: ReadonlyMap<string, string>, requireSealed: boo
     const value = settings.get(name) ?? wanted;
     return value === wanted ? [] : `${name} is "${value}" and must be "${wanted}"`;
   });
+  if (RETENTION.some((name) => settings.has(name) && settings.get(name) !== REQUIRED[name]))
+    faults.unshift(
+      'if another application needs its persistence or eviction, give the bridge a separate Redis',
+    );
   const hidden = Object.keys(REQUIRED).filter((name) => !settings.has(name));
   if (hidden.length === 0) return { faults };
   const problem = `CONFIG GET does not show ${hidden.join(', ')}`;

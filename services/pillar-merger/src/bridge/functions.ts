@@ -34,7 +34,7 @@ const fieldOf = (flat: readonly unknown[], name: string): unknown => flat[flat.i
  * from some release of Colonnade.
  */
 export async function findLibraryConflicts(redis: Redis): Promise<string[]> {
-  const fix = 'rename it, or give the bridge another Redis';
+  const fix = 'give the bridge a separate Redis, or ask its owner to rename it';
   return ((await redis.function('LIST')) as unknown[][]).flatMap((library) => {
     const name = String(fieldOf(library, 'library_name'));
     const ours = (fieldOf(library, 'functions') as unknown[][])

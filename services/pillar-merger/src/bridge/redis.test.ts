@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { Redis } from 'ioredis';
 import { createVerdict } from '../verdict.ts';
 import { checkRedis } from './check-redis.ts';
+import { fromRedisError } from './redis.ts';
 
 const RIGHT = {
   save: '',
@@ -61,4 +62,14 @@ test('rejects a Valkey that logs large commands, and accepts a Redis without tha
 test('rejects cluster mode, which Redis and Valkey report under different names', async () => {
   for (const mode of ['redis_mode:cluster', 'server_mode:cluster'])
     assert.match(await faultsOf(serverWith(RIGHT, mode)), /cluster mode/u);
+});
+
+test('suggests a separate Redis before it asks to turn off persistence or eviction', async () => {
+  for (const theirs of [{ save: '60 1' }, { appendonly: 'yes' }, { 'maxmemory-policy': 'allkeys-lru' }])
+    assert.match(await faultsOf(serverWith({ ...RIGHT, ...theirs })), /separate Redis.*must be/u);
+});
+
+test("explains OpenSSL's alert about a client certificate", () => {
+  const alert = new Error('error:0A00045C:SSL routines:ssl3_read_bytes:tlsv13 alert certificate required');
+  assert.match(fromRedisError(alert).message, /client certificate.*REDIS_CERT_FILE/u);
 });

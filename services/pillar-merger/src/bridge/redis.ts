@@ -186,7 +186,10 @@ export function fromRedisError(thrown: unknown): ColonnadeError {
   // A host name with several addresses fails with an AggregateError that has no message of its own.
   const first: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown;
   const message = first instanceof Error ? first.message : 'unknown error';
-  return new ColonnadeError('redis_unavailable', `Redis: ${message.slice(0, 200)}`);
+  const reason = /alert (?:certificate|bad certificate|unknown ca)/u.test(message)
+    ? 'it requires a valid client certificate from a CA that it trusts: for the bridge, check REDIS_CERT_FILE and REDIS_KEY_FILE'
+    : message.slice(0, 200);
+  return new ColonnadeError('redis_unavailable', `Redis: ${reason}`);
 }
 
 export function isReplicaError(thrown: unknown): boolean {
