@@ -78,7 +78,7 @@ describe('the shipped NATS configuration', { skip }, () => {
     const other = await makeAuthority(dir.path, 'other');
     await assert.rejects(connectAs('operator', await seedOf('operator'), { caFile: other.certFile }), {
       code: 'bus_unavailable',
-      message: /certificate/u,
+      message: /certificate.*COLONNADE_NATS_CA_FILE/u,
     });
   });
 

@@ -106,6 +106,13 @@ test("provisioning and services work under earlier releases' permissions, which 
   assert.equal(await readOnce(await nats.startService('hook-runner'), serviceHooksConsumer), subject);
 });
 
+test('a provisioner that lacks a permission is told where to find the whole list', async () => {
+  for (const denied of ['STREAM.INFO', 'STREAM.CREATE']) {
+    await using nats = await startSharedAccount({ denies: (subject) => subject.includes(denied) });
+    await assert.rejects(nats.provision(), new RegExp(`${denied}.*nats-permissions`, 'u'));
+  }
+});
+
 test("another application's stream on the exchange is not listed, replaced or deleted as an inbox", async () => {
   const key = crypto.randomUUID();
   await using server = await natsForTests({ configText: renderExchangeAccounts(key) });

@@ -96,6 +96,9 @@ function describeConnectError(thrown: unknown, { servers, user }: BusOptions, li
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   if (/alert (?:certificate|bad certificate|unknown ca)/u.test(message))
     return `NATS at ${servers} requires a valid client certificate from a CA that it trusts: check ${certificateSettings(user)}`;
+  // Node.js adds advice about its own flags after a semicolon.
+  if (/unable to (?:verify|get)|self.signed/u.test(message))
+    return `NATS at ${servers} cannot be reached: ${message.split(';')[0]}. Set ${prefixOf(user)}_CA_FILE to the CA that issued its certificate`;
   const isRefused =
     thrown instanceof errors.AuthorizationError || thrown instanceof errors.UserAuthenticationExpiredError;
   return isRefused
@@ -130,9 +133,10 @@ function clientCertificateOf({ certFile, keyFile, user }: BusOptions): TlsOption
   return { certFile, keyFile };
 }
 
+const prefixOf = (user: BusUser): string => (user === 'operator' ? 'COLONNADE_NATS' : 'NATS');
+
 function certificateSettings(user: BusUser): string {
-  const prefix = user === 'operator' ? 'COLONNADE_NATS' : 'NATS';
-  return `${prefix}_CERT_FILE and ${prefix}_KEY_FILE`;
+  return `${prefixOf(user)}_CERT_FILE and ${prefixOf(user)}_KEY_FILE`;
 }
 
 function isOnThisHost(server: string): boolean {

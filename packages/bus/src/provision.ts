@@ -20,7 +20,7 @@ import { undefinedIfNotFound } from './not-found.ts';
 import { isOwnStream } from './ownership.ts';
 import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
-import { checkForProvisioning, checkServer, explainNoJetStream } from './requirements/check.ts';
+import { checkForProvisioning, checkServer, explainNoAccess } from './requirements/check.ts';
 import { explainLimit } from './requirements/limits.ts';
 import {
   type PresentStreams,
@@ -77,7 +77,7 @@ export async function planStreams(
 ): Promise<ProvisioningPlan> {
   await checkServer(connection, logger);
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const { present, foreign } = await readStreams(manager).catch(explainNoJetStream);
+  const { present, foreign } = await readStreams(manager).catch(explainNoAccess);
   const streams = wantedStreams(settings, present, supportsBatches(connection));
   const steps = streams.map((wanted) => stepForStream(wanted, present));
   const consumers: ConsumerDefinition[] = [];
@@ -103,7 +103,7 @@ export async function planStreams(
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
-          Promise.reject(explainLimit(cause, demand)),
+          explainNoAccess(explainLimit(cause, demand)),
         );
     },
   };

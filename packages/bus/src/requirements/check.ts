@@ -87,8 +87,15 @@ export async function checkForProvisioning(
   ]);
 }
 
-/** A `catch` handler that names the settings if JetStream is off. It may also just be starting, so a retry can help. */
-export function explainNoJetStream(cause: unknown): never {
+/**
+ * A `catch` handler for provisioning that gives the remedy if a permission is missing or JetStream is off. Either may
+ * end with a server's restart, so a retry can help.
+ */
+export function explainNoAccess(cause: Error): never {
+  if (isNotPermitted(cause)) {
+    const fix = 'give the provisioner the permissions that "provision nats-permissions" prints';
+    throw new ColonnadeError('bus_unavailable', `${cause.message}: ${fix}`, { cause });
+  }
   throw lacksJetStream(cause) ? new ColonnadeError('bus_unavailable', NO_JETSTREAM, { cause }) : cause;
 }
 
