@@ -363,7 +363,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const env = `BAO_ADDR=https://127.0.0.1:${(server.address() as AddressInfo).port} BAO_TOKEN_FILE=token`;
     await assert.rejects(
       sh(
-        `echo x >token; echo key | ${env} '${process.execPath}' ${RECIPES}/transit.mjs wrap transit/colonnade`,
+        `echo x >token; echo key | ${env} '${process.execPath}' '${RECIPES}'/transit.mjs wrap transit/colonnade`,
       ),
       { stderr: /is not trusted: set NODE_EXTRA_CA_CERTS/u },
     );

@@ -61,10 +61,10 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
       `export SYSTEMD_CREDENTIAL_SECRET=${kms.dir}/host-secret ${tpmVariable(path.join(kms.dir, tpm))};`;
     const decrypt = 'systemd-creds decrypt credential -';
     await using _tpm = await startSwtpm(path.join(kms.dir, 'tpm'));
-    await sh(`${through('tpm')} printf %s ${KEY} | sh ${RECIPES}/tpm.sh credential`);
-    await assert.rejects(sh(`${through('none')} echo other | sh ${RECIPES}/tpm.sh credential`), /TPM2/u);
+    await sh(`${through('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh credential`);
+    await assert.rejects(sh(`${through('none')} echo other | sh '${RECIPES}'/tpm.sh credential`), /TPM2/u);
     await flushTpm(path.join(kms.dir, 'tpm'));
-    await sh(`${through('tpm')} printf %s ${KEY} | sh ${RECIPES}/tpm.sh bound 7`);
+    await sh(`${through('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh bound 7`);
     await flushTpm(path.join(kms.dir, 'tpm'));
     await changeSecureBootState(path.join(kms.dir, 'tpm'));
     await start(`${through('tpm')} ${decrypt}`);
@@ -78,8 +78,8 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     skip: skipWithoutPrograms('softhsm2-util', 'pkcs11-tool'),
   }, async () => {
     const env = exportsOf({ ...(await makeSoftHsm(kms.dir)), KMS_STATE_DIR: kms.stateDir });
-    const unwrap = `${env} sh ${RECIPES}/pkcs11.sh unwrap colonnade 01 <wrapped`;
-    await sh(`${env} printf %s ${KEY} | sh ${RECIPES}/pkcs11.sh wrap public.pem >wrapped`);
+    const unwrap = `${env} sh '${RECIPES}'/pkcs11.sh unwrap colonnade 01 <wrapped`;
+    await sh(`${env} printf %s ${KEY} | sh '${RECIPES}'/pkcs11.sh wrap public.pem >wrapped`);
     await sh('mv pin right; echo 000000 >pin');
     await assert.rejects(start(unwrap), /CKR_PIN_INCORRECT.*delete .*\.pkcs11-pin-refused/u);
     await sh('mv right pin');
@@ -91,8 +91,8 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
 chmod +x bin/pkcs11-tool`);
     await start(`PATH=$PWD/bin:$PATH; ${unwrap}`);
     // A key that was wrapped as raw bytes can contain a zero byte or end with a line break.
-    const binary = `${env} printf 'a\\000b\\n' | sh ${RECIPES}/pkcs11.sh wrap public.pem |
-sh ${RECIPES}/pkcs11.sh unwrap colonnade 01 | base64`;
+    const binary = `${env} printf 'a\\000b\\n' | sh '${RECIPES}'/pkcs11.sh wrap public.pem |
+sh '${RECIPES}'/pkcs11.sh unwrap colonnade 01 | base64`;
     assert.equal(await sh(binary), btoa('a\0b\n'));
     const check = `export RETRY_EXIT_CODE=75; ${unwrap}`;
     await sh(`printf '#!/bin/sh\\necho C_Login failed: rv = CKR_GENERAL_ERROR\\nexit 1\\n' >bin/pkcs11-tool`);
@@ -151,7 +151,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
     await writeFile(path.join(kms.dir, 'jwt'), await jwt.sign(privateKey));
     await writeFile(path.join(kms.dir, 'token'), `${bao.token}\n`);
     const transit = (env: string, verb: string) =>
-      `BAO_ADDR=${bao.url} ${env} ${process.execPath} ${RECIPES}/transit.mjs ${verb} transit/pillars`;
+      `BAO_ADDR=${bao.url} ${env} ${process.execPath} '${RECIPES}'/transit.mjs ${verb} transit/pillars`;
     const [asOperator, asPod] = [
       'BAO_TOKEN_FILE=token',
       'BAO_ROLE=colonnade BAO_AUTH_PATH=pods BAO_JWT_FILE=jwt',
@@ -199,7 +199,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
       await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.seal([btoa(KEY)])));
       const periodic = await giveToken({ period: '1h' });
       await using _running = await startChecking(
-        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token ${process.execPath} ${RECIPES}/transit.mjs unwrap transit/pillars <wrapped`,
+        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token ${process.execPath} '${RECIPES}'/transit.mjs unwrap transit/pillars <wrapped`,
       );
       const atStart = await expiryOf(periodic);
       await waitFor('a renewal', async () => (await expiryOf(periodic)) > atStart, PATIENT);

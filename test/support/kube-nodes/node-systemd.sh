@@ -18,7 +18,7 @@ if [ ! -d "$units" ]; then
     ln -s "../$1.service" /etc/systemd/system/multi-user.target.wants/
   }
   service sshd "/usr/sbin/sshd -D -e -f $dir/sshd_config" "$dir/sshd.log"
-  service kubelet "$node $kubelet /etc/kubernetes/manifests $dir/kubelet" "$dir/kubelet.log"
+  service kubelet "'$node' '$kubelet' /etc/kubernetes/manifests $dir/kubelet" "$dir/kubelet.log"
 fi
 mount --bind "$units" /usr/lib/systemd/system
 # Give the node only its own part of the cgroup hierarchy.
