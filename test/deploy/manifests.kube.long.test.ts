@@ -6,7 +6,8 @@ import { parseAllDocuments } from 'yaml';
 import { installFromConda } from '../support/conda.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { startKube } from '../support/kube.ts';
-import { makeRecoveryKey, skipWithoutPrograms } from '../support/protectors.ts';
+import { skipWithoutPrograms } from '../support/programs.ts';
+import { makeRecoveryKey } from '../support/protectors.ts';
 import { checkout, createOperator } from './operator.ts';
 
 type Manifest = {

@@ -5,7 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { parse } from 'yaml';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { skipWithoutPrograms } from '../support/protectors.ts';
+import { skipWithoutPrograms } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Hosts } from './hosts.ts';
 import type { Operator } from './operator.ts';

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { findOnPath, startChild } from '@colonnade/embedded/servers';
+import { startChild } from '@colonnade/embedded/servers';
 import { waitFor } from './wait-for.ts';
 
 const PACKAGES = {
@@ -18,12 +18,6 @@ const PACKAGES = {
 };
 
 export const RECIPES = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
-
-/** Returns the reason to skip a test that needs these programs, or false if it can run. */
-export function skipWithoutPrograms(...programs: (keyof typeof PACKAGES)[]): false | string {
-  const missing = programs.find((program) => findOnPath(program, process.env).length === 0);
-  return missing !== undefined && `no ${missing}: apt-get install ${PACKAGES[missing]}`;
-}
 
 /** Runs a shell script in a folder, and returns its output. */
 export async function shIn(dir: string, script: string): Promise<string> {

@@ -9,7 +9,8 @@ import type * as Seals from '@colonnade/contracts/bridge-seal';
 import * as deploy from '../../packages/deploy/src/index.ts';
 import { openRootKey } from '../../packages/deploy/src/root-key/keys.ts';
 import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
-import { makeRecoveryKey, shIn, skipWithoutPrograms } from '../support/protectors.ts';
+import { skipWithoutPrograms } from '../support/programs.ts';
+import { makeRecoveryKey, shIn } from '../support/protectors.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease } from './release.ts';
 

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, test } from 'node:test';
 import { SignJWT } from 'jose';
 import { type OpenBao, startOpenBao } from '../../../test/bench/parts/openbao.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import {
   changeSecureBootState,
   exportsOf,
@@ -15,7 +16,6 @@ import {
   makeSoftHsm,
   RECIPES,
   shIn,
-  skipWithoutPrograms,
   startSwtpm,
   tpmVariable,
 } from '../../../test/support/protectors.ts';
