@@ -9,14 +9,6 @@ import { promisify } from 'node:util';
 import { startChild } from '@colonnade/embedded/servers';
 import { waitFor } from './wait-for.ts';
 
-const PACKAGES = {
-  age: 'age',
-  swtpm: 'swtpm libtss2-dev',
-  'systemd-creds': 'systemd',
-  'softhsm2-util': 'softhsm2',
-  'pkcs11-tool': 'opensc',
-};
-
 export const RECIPES = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
 
 /** Runs a shell script in a folder, and returns its output. */
