@@ -19,6 +19,8 @@ export type BusOptions = {
   name: string;
   /** A PEM file with the servers' CA, reread on every connection. Defaults to the system's trusted CAs. */
   caFile?: string | undefined;
+  /** The setting that errors name for `caFile`, unless it is the bus's own. */
+  caSetting?: string;
   /** A client certificate and its key, as PEM files that are reread on every connection. */
   certFile?: string | undefined;
   keyFile?: string | undefined;
@@ -91,14 +93,15 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
 }
 
 /** Distinguishes a hung server, a rejected login and an unreachable server, because each needs a different fix. */
-function describeConnectError(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
+function describeConnectError(thrown: unknown, options: BusOptions, limitMs: number): string {
+  const { servers, user, caSetting = `${prefixOf(user)}_CA_FILE` } = options;
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   if (/alert (?:certificate|bad certificate|unknown ca)/u.test(message))
     return `NATS at ${servers} requires a valid client certificate from a CA that it trusts: check ${certificateSettings(user)}`;
   // Node.js adds advice about its own flags after a semicolon.
   if (/unable to (?:verify|get)|self.signed/u.test(message))
-    return `NATS at ${servers} cannot be reached: ${message.split(';')[0]}. Set ${prefixOf(user)}_CA_FILE to the CA that issued its certificate`;
+    return `NATS at ${servers} cannot be reached: ${message.split(';')[0]}. Its certificate must come from a trusted CA, such as one in ${caSetting}`;
   const isRefused =
     thrown instanceof errors.AuthorizationError || thrown instanceof errors.UserAuthenticationExpiredError;
   return isRefused

@@ -122,7 +122,9 @@ async function readStreams(
 }
 
 function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
-  return retryWhileLeaderless(() => manager.consumers.info(stream, durable)).catch(undefinedIfNotFound);
+  return retryWhileLeaderless(() => manager.consumers.info(stream, durable))
+    .catch(undefinedIfNotFound)
+    .catch(explainNoAccess);
 }
 
 function stepForStream(wanted: WantedStream, present: PresentStreams): Step {

@@ -54,7 +54,8 @@ export async function connectExchange(options: ExchangeOptions) {
   const open = async (account: OwnAccount) => {
     const nkeySeed = Buffer.from(userOf(options.key, account).getSeed()).toString();
     const own = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: LIMIT_MS } as const;
-    return opening.adopt(await openConnection({ ...options, ...own }), (one) => one.close());
+    const opened = await openConnection({ ...options, ...own, caSetting: 'EXCHANGE_CA_FILE' });
+    return opening.adopt(opened, (one) => one.close());
   };
   const connection = await open('EXCHANGE');
   const watch = watchConnection(connection, options);
