@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, auditRecords, startWorld } from './support.ts';
 
 describe('every HTTP request', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld();
+    world = await startWorld({ start: inProcess });
   });
   after(() => world[Symbol.asyncDispose]());
 

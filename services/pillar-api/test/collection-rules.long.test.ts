@@ -3,6 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -18,7 +19,7 @@ const DEBIAN = { field: 'os.name', op: 'eq', value: 'Debian' };
 describe('collections with a rule', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld();
+    world = await startWorld({ start: inProcess });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     for (const id of ['debian', 'edge', 'named']) {
       await sendPlain(world.admin, 'POST', '/collections', { id, name: id });

@@ -3,6 +3,7 @@ import { utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, startWorld } from './support.ts';
 
 const owned = new AsyncDisposableStack();
@@ -11,7 +12,7 @@ let codeFile: string;
 
 before(async () => {
   codeFile = path.join(owned.use(await tempDir('console')).path, 'code');
-  world = owned.use(await startWorld({ env: { CONSOLE_CODE_FILE: codeFile } }));
+  world = owned.use(await startWorld({ start: inProcess, env: { CONSOLE_CODE_FILE: codeFile } }));
 });
 after(() => owned.disposeAsync());
 

@@ -6,6 +6,7 @@ import { createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { decodeJwt, decodeProtectedHeader, importJWK, type JWK, SignJWT } from 'jose';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
 type Version = {
@@ -23,6 +24,7 @@ const SELDOM = { everyMs: 500 };
 let world: ApiWorld;
 before(async () => {
   world = await startWorld({
+    start: inProcess,
     env: { REWRAP_RUN_MS: '0' },
     kmsEnv: { KMS_KEY_PREPUBLISH_S: '5', KMS_KEY_UNDO_S: '3600' },
   });

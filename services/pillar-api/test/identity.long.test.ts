@@ -16,6 +16,7 @@ import {
 import { writeRsaKey } from '../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
 const SECRET = 'correct horse battery staple';
@@ -35,6 +36,7 @@ describe('workload identities', () => {
     await using dir = await tempDir('rsa');
     const rsaFiles = [await writeRsaKey(dir.path, 'new'), await writeRsaKey(dir.path, 'old')];
     world = await startWorld({
+      start: inProcess,
       kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes', KMS_IDENTITY_RSA_KEY_FILES: rsaFiles.join() },
       // These tests cause many denials.
       env: { DENIALS_PER_MINUTE: '1000' },

@@ -6,6 +6,7 @@ import { decode, EVENTS_STREAM, LIMITS, zCloudEvent } from '@colonnade/contracts
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -29,7 +30,7 @@ const FACTS = {
 describe('the lifecycle of a minion', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld();
+    world = await startWorld({ start: inProcess });
     assert.equal((await sendPlain(world.admin, 'POST', '/masters', { id: 'east' })).status, 201);
   });
   after(() => world[Symbol.asyncDispose]());
@@ -307,7 +308,7 @@ describe('a deletion', () => {
   let world: ApiWorld;
   let hooks: ServiceProcess;
   before(async () => {
-    world = await startWorld({ env: { DELETION_HOOKS: 'required' } });
+    world = await startWorld({ start: inProcess, env: { DELETION_HOOKS: 'required' } });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'east' });
   });
   after(async () => {

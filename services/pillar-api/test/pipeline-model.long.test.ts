@@ -4,6 +4,7 @@ import { openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { checkRandomChanges, type Stage } from './change-steps.ts';
 import { serveHooks } from './deletion-hooks.ts';
+import { inProcess } from './in-process.ts';
 import { checkProtectedChanges } from './protected-steps.ts';
 import { startWorld } from './support.ts';
 
@@ -17,7 +18,7 @@ before(async () => {
     REQUEST_BUDGET_MS: '30000',
     LOG_LEVEL: 'warn',
   };
-  const world = owned.use(await startWorld({ env }));
+  const world = owned.use(await startWorld({ start: inProcess, env }));
   hookRuns = await serveHooks(world);
   const masters = ['east', 'west'] as const;
   for (const id of masters) await world.admin.call('POST', '/masters', fromPlain({ id }));

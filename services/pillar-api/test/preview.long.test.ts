@@ -3,6 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { route } from '@colonnade/bus';
 import { AUDIT_STREAM, ColonnadeError, type FormerPlace, mergerExplain } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -36,7 +37,7 @@ describe("a preview's request to a merger", () => {
   };
 
   before(async () => {
-    world = await startWorld();
+    world = await startWorld({ start: inProcess });
     await sendPlain(world.admin, 'PUT', '/review', { enabled: true });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     await sendPlain(world.admin, 'POST', '/pillars', {

@@ -3,12 +3,13 @@ import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { endProposal, newProposalId, putProposal } from '../src/approvals/proposal.ts';
 import { readProposal } from '../src/estate/stored-proposals.ts';
+import { inProcess } from './in-process.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
 test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () => {
-  await using world = await startWorld({ env: { HISTORY_KEEP_DAYS: '30' } });
+  await using world = await startWorld({ start: inProcess, env: { HISTORY_KEEP_DAYS: '30' } });
   async function ok(method: string, url: string, body?: unknown, headers = {}) {
     const answer = await sendPlain(world.admin, method, url, body, {
       'colonnade-reason': 'Testing',

@@ -4,6 +4,7 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, estateRegisterMinion, startCall, zCloudEvent } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, auditRecords, plain, readStream, sendPlain, startWorld } from './support.ts';
 
 describe('a merger registers a new minion', () => {
@@ -12,7 +13,7 @@ describe('a merger registers a new minion', () => {
   const tokens = new Map<string, { token: string; jti: string }>();
 
   before(async () => {
-    world = await startWorld();
+    world = await startWorld({ start: inProcess });
     merger = await world.bus.as('pillar-merger');
     for (const [id, on_unknown_minion] of [
       ['open', 'register'],
@@ -179,7 +180,10 @@ describe('a merger registers a new minion', () => {
   });
 
   test('within count and rate limits that do not affect other masters', async () => {
-    await using own = await startWorld({ env: { MINIONS_PER_MASTER: '3', MINIONS_PER_MINUTE: '5' } });
+    await using own = await startWorld({
+      start: inProcess,
+      env: { MINIONS_PER_MASTER: '3', MINIONS_PER_MINUTE: '5' },
+    });
     const [first, second] = await Promise.all(
       ['m1', 'm2'].map(async (id) => {
         const made = plain(await sendPlain(own.admin, 'POST', '/masters', { id })) as {

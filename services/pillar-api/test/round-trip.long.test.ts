@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { canonicalText, fromPlain, parseValue, toPlain, type Value } from '@colonnade/value';
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { inProcess } from './in-process.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 /** Exporting an estate and importing it into an empty one must reproduce the estate, on every store. */
@@ -230,7 +231,7 @@ async function checkSame(from: ApiWorld, to: ApiWorld, format: Format): Promise<
 describe('an estate that is exported and imported', () => {
   let from: ApiWorld;
   before(async () => {
-    from = await startWorld({ kmsEnv });
+    from = await startWorld({ start: inProcess, kmsEnv });
     await fill(from);
   });
   after(() => from?.[Symbol.asyncDispose]());
@@ -248,7 +249,7 @@ describe('an estate that is exported and imported', () => {
   test('keeps the key order of mappings, and treats a different order as a change', async () => {
     const record = (value: string) =>
       `{"kind":"pillar","tgt_type":"root","name":"mapping","value":${value}}\n`;
-    await using to = await startWorld({ kmsEnv });
+    await using to = await startWorld({ start: inProcess, kmsEnv });
     assert.equal((await imported(to, record(MAPPING), 'json')).pillars?.created, 1);
     assert.ok((await exported(to, 'json')).includes(`"value":${MAPPING}`));
     assert.match(await exported(to, 'yaml'), /zeta: 1\n +"22": 2\n +"\*": 3\n +alpha:\n +b: 1\n +a: 2\n/u);
@@ -260,7 +261,7 @@ describe('an estate that is exported and imported', () => {
 
   for (const format of ['yaml', 'json'] as const) {
     test(`as ${format}, from SQLite to SQLite`, async () => {
-      await using to = await startWorld({ kmsEnv });
+      await using to = await startWorld({ start: inProcess, kmsEnv });
       await checkSame(from, to, format);
     });
   }
@@ -276,7 +277,7 @@ describe('an estate that is exported and imported', () => {
       ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
       ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
     };
-    await using to = await startWorld({ kmsEnv, env });
+    await using to = await startWorld({ start: inProcess, kmsEnv, env });
     const pillars = (count: number, value: string) =>
       Array.from({ length: count }, (_, n) =>
         JSON.stringify({ kind: 'pillar', tgt_type: 'root', name: `p${n}`, value: [value] }),
@@ -293,13 +294,13 @@ describe('an estate that is exported and imported', () => {
       assert.equal(response.status, 413);
     }
     await checkSame(from, to, 'yaml');
-    await using back = await startWorld({ kmsEnv, env: { MONGODB_IMPORT_MAX_MIB: '1' } });
+    await using back = await startWorld({ start: inProcess, kmsEnv, env: { MONGODB_IMPORT_MAX_MIB: '1' } });
     await checkSame(to, back, 'json');
     assert.equal((await imported(back, many, 'json')).pillars?.created, 520);
   });
 
   test("keeps an existing service's enrolments, and takes its types from the file", async () => {
-    await using to = await startWorld({ kmsEnv });
+    await using to = await startWorld({ start: inProcess, kmsEnv });
     await made(sendPlain(to.admin, 'POST', '/services', { id: 'shop', types: [] }));
     const { id } = await made(sendPlain(to.admin, 'POST', '/services/shop/enrolments'));
     const counts = await imported(to, await exported(from, 'yaml'), 'yaml');
@@ -311,7 +312,7 @@ describe('an estate that is exported and imported', () => {
   });
 
   test('is rejected entirely if a secret cannot be decrypted because its key, location or kid differs', async () => {
-    await using to = await startWorld();
+    await using to = await startWorld({ start: inProcess });
     const text = await exported(from, 'json');
     const response = await fetch(new URL('/import', to.api.url), {
       method: 'POST',

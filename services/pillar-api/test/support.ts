@@ -20,7 +20,7 @@ import {
 } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 
-/** A real nats-server, crypto-kms and at least one pillar-api, each in its own process. */
+/** A real nats-server, crypto-kms and at least one pillar-api. */
 export type ApiWorld = AsyncDisposable & {
   bus: RealBus;
   dir: string;
@@ -46,8 +46,11 @@ export async function startWorld(
     env?: Readonly<Record<string, string>>;
     kmsEnv?: Readonly<Record<string, string>>;
     bus?: RealBusOptions;
+    /** By default, each service gets its own process. */
+    start?: typeof startService;
   } = {},
 ): Promise<ApiWorld> {
+  const { start = startService } = options;
   await using stack = new AsyncDisposableStack();
   const { path: dir } = stack.use(await tempDir('api'));
   const bus = stack.use(await startRealBus(options.bus));
@@ -56,7 +59,7 @@ export async function startWorld(
   await writeFile(tokenFile, `${adminToken}\n`, { mode: 0o600 });
   const storePath = path.join(dir, 'estate.sqlite');
   const kms = stack.use(
-    await startService({
+    await start({
       name: 'crypto-kms',
       portVariable: 'OPS_PORT',
       logFile: path.join(dir, 'crypto-kms.log'),
@@ -75,7 +78,7 @@ export async function startWorld(
   const later = stack.use(new AsyncDisposableStack());
   const startApi = async (env: Readonly<Record<string, string>> = {}, main = programOf('pillar-api')) => {
     started += 1;
-    const process = await startService({
+    const process = await start({
       name: 'pillar-api',
       main,
       portVariable: 'HTTP_PORT',
