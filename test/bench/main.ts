@@ -13,8 +13,10 @@ import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
 import { auditPolicy } from './figures/audit-policy.ts';
 import { capacity } from './figures/capacity.ts';
+import { company } from './figures/company.ts';
 import { webConsole } from './figures/console.ts';
 import { effects } from './figures/effects.ts';
+import { eventCosts } from './figures/event-costs.ts';
 import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { growth } from './figures/growth.ts';
@@ -69,6 +71,8 @@ const figures: readonly Figure[] = [
     capacity,
     hooks,
     events,
+    company,
+    eventCosts,
     generations,
     identity,
     webConsole,

@@ -66,6 +66,11 @@ export async function drive(
       }
     }),
   );
+  return summarize(times, startedMs);
+}
+
+/** Sorts and summarizes the times of the calls that have finished since `startedMs`. */
+export function summarize(times: number[], startedMs: number): Load {
   const seconds = (performance.now() - startedMs) / 1000;
   times.sort((a, b) => a - b);
   const at = (share: number) => times[Math.min(times.length - 1, Math.floor(times.length * share))] ?? 0;

@@ -22,7 +22,7 @@ export const auditFile: Figure = {
   name: 'audit-file',
   about: 'audit records per second from stream to file, compared with a bare consumer that appends and syncs',
   async measure({ repeats }) {
-    await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32 });
+    await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32, syncAlways: true });
     const witness = await sink.bus.witness();
     const padding = 'x'.repeat(EVENT_BYTES - 400);
     const ours = async () => {

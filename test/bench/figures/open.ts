@@ -1,14 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { type Bus, connectBus } from '@colonnade/bus';
-import { encodeTree, kmsOpenForMerger, kmsSeal, startCall, zEnc } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
-import { createBundleOpener } from '../../../services/pillar-merger/src/bundles/open.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
 import { kekOf, makeEnvelope, openEnvelope } from '../floor/envelope.ts';
 import { drive, interleave, loop, type Spread } from '../measure.ts';
-import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
+import { BENCH_MINION, startBenchStack } from '../parts/bench-stack.ts';
 import { startOpenBao } from '../parts/openbao.ts';
+import { prepareOpening, SECRET } from '../parts/opening.ts';
 
 const CONCURRENCY = 16;
 /** The batch sizes of a typical merge and of a large one. */
@@ -22,9 +18,6 @@ const BAO_REASON =
 const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';
 const LOOP_REASON =
   'the remaining time goes to strict parsing, checking each item, encrypting the response and writing the audit record';
-const BUNDLE_BYTES = 1024 * 1024;
-const MINION = 'web-1.example';
-const SECRET = 'a password of forty characters, or nearly';
 
 /**
  * Decrypts secrets in both of the ways that a merger does: from their scope's bundle, and individually in crypto-kms,
@@ -38,7 +31,7 @@ export const open: Figure = {
     await using bao = await startOpenBao();
     const rows: Row[] = [];
     for (const size of [SMALL, LARGE]) {
-      const ours = await prepareOurs(bench, size);
+      const ours = await prepareOpening(bench, size);
       const sealed = await bao.seal(
         Array.from({ length: size }, () => Buffer.from(SECRET).toString('base64')),
       );
@@ -75,64 +68,10 @@ async function itemsPerSecond({ trialMs }: BenchOptions, size: number, work: () 
   return { perSecond: perSecond * size };
 }
 
-/** Connects to crypto-kms as a merger would, and prepares encrypted values to decrypt. */
-async function prepareOurs(
-  { stack, addMaster }: BenchStack,
-  size: number,
-): Promise<{ bus: Bus } & Record<'open' | 'openBundled', () => Promise<void>>> {
-  const master = `open-${size}`;
-  const { token } = await addMaster(master);
-  const as = (user: 'pillar-api' | 'pillar-merger') =>
-    connectBus({
-      servers: stack.nats.url,
-      user,
-      nkeySeed: stack.secrets.busNkeys[user].seed,
-      name: 'bench',
-      logger: { info: () => {}, warn: () => {}, error: () => {} },
-    });
-  const contexts = Array.from({ length: size }, (_, i) => ({
-    tgt_type: 'minion' as const,
-    tgt_id: MINION,
-    name: `secret_${i}`,
-    pillarenv: `minion_id:${MINION};master:${master}`,
-  }));
-  const api = await as('pillar-api');
-  const request = { items: contexts.map((context) => ({ context, value: SECRET })) };
-  const { items: sealed } = await api.request(kmsSeal, request, startCall(5000));
-  await api[Symbol.asyncDispose]();
-  const items = sealed.map((item, i) => {
-    if (!item.ok) throw new Error(item.error.message);
-    return { context: contexts[i] as (typeof contexts)[number], enc: encodeTree(zEnc, item.result) as Value };
-  });
-  const bus = await as('pillar-merger');
-  const fromBundles = createBundleOpener(bus, BUNDLE_BYTES);
-  const records = items.map(({ context: { tgt_type, tgt_id, ...place }, enc }) => ({
-    ...place,
-    tgtType: tgt_type,
-    tgtId: tgt_id,
-    value: enc,
-  })) as PillarRecord[];
-  const merge = { token, master, minionId: MINION, pillarenv: 'auto', clock: 1 };
-  return {
-    bus,
-    async openBundled() {
-      const opened = await fromBundles(records, merge, startCall(10_000));
-      if (opened?.get(records[size - 1] as PillarRecord) !== SECRET)
-        throw new Error('could not decrypt a bundle');
-    },
-    async open() {
-      const message = { token, master, minion_id: MINION, items };
-      const answer = await bus.request(kmsOpenForMerger, message, startCall(10_000));
-      for (const item of answer.items)
-        if (!item.ok) throw new Error(`could not decrypt an item: ${item.error.code}`);
-    },
-  };
-}
-
 function bareLoop(ms: number): number {
   const kek = kekOf(randomBytes(32).toString('base64'));
   const envelopes = Array.from({ length: 100 }, (_, i) =>
-    makeEnvelope(kek, `minion:${MINION}:secret_${i}`, SECRET),
+    makeEnvelope(kek, `minion:${BENCH_MINION}:secret_${i}`, SECRET),
   );
   return loop(ms, () => void envelopes.map((one) => openEnvelope(kek, one)), envelopes.length);
 }

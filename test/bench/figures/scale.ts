@@ -1,168 +1,28 @@
-import { cpus } from 'node:os';
-import path from 'node:path';
-import { createApiClient, type ServiceProcess, startService } from '@colonnade/embedded';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { drive, interleave, type Spread } from '../measure.ts';
-import { askForPillar, type BenchStack, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
-import { type CpuQuota, createCpuQuota } from '../parts/cpu-quota.ts';
+import { type Figure, type Row, rowsOrNone } from '../figure.ts';
+import { measureDelivery } from '../scale/delivery.ts';
+import { measureBusyHooks, measureWaitingHooks } from '../scale/event-hooks.ts';
+import { measureKms, measureMerges, measureReads, measureWrites } from '../scale/requests.ts';
+import { auditFile } from './audit-file.ts';
 
-/** Small enough that four instances, the other services and the client fit on two cores. */
-const CORES_EACH = 0.1;
-const GOALS = [
-  { count: 2, atLeast: 1.7 },
-  { count: 4, atLeast: 3 },
-] as const;
-const WARM_UP_TRIALS = 8;
-/** Below these thresholds, the bottleneck was something other than the quota. */
-const MIN_THROTTLED = 0.9;
-const MIN_IDLE = 0.2;
-
-/** Four running instances of a service. `ask` sends a request to one of the first `count` instances. */
-type Subject = {
-  what: string;
-  instances: readonly ServiceProcess[];
-  callersEach: number;
-  /** The name of the metric that counts an instance's requests. */
-  counter: string;
-  /** pillar-api shows its metrics only to a caller with a token. */
-  token?: string;
-  ask(caller: number, count: number): Promise<unknown>;
+const PARTS: Readonly<Record<string, Figure['measure']>> = {
+  merges: measureMerges,
+  'API reads': measureReads,
+  'API writes': measureWrites,
+  'crypto-kms': measureKms,
+  'event delivery': measureDelivery,
+  'event hooks': measureBusyHooks,
+  'event hooks that wait': measureWaitingHooks,
+  'one audit-sink': auditFile.measure,
 };
-
-type Measured = { perSecond: Spread; isValid: boolean; note: string };
 
 /** Shows that work divides among instances. It says nothing about how fast a larger machine is. */
 export const scale: Figure = {
   name: 'scale',
-  about: '1, 2 and 4 mergers or APIs, each limited to a tenth of a core; needs root',
+  about: '1, 2 and 4 instances of a service, each limited to a tenth of a core; needs root',
   async measure(options) {
-    await using bench = await startBenchStack('sqlite', 4);
-    const bridge = bench.connect(await bench.addMaster('m1'), true);
-    await fillBenchEstate(bench.api, 'm1');
-    const merges = await rowsOrNone('merges', options, () =>
-      measureSubject(options, {
-        what: 'merges',
-        instances: bench.stack.mergers,
-        callersEach: 64,
-        counter: 'colonnade_merger_requests_total',
-        ask: () => askForPillar(bridge),
-      }),
-    );
-    return [...merges, ...(await rowsOrNone('API reads', options, () => measureReads(options, bench)))];
+    const rows: Row[] = [];
+    for (const [what, measure] of Object.entries(PARTS))
+      rows.push(...(await rowsOrNone(what, options, () => measure(options))));
+    return rows;
   },
 };
-
-async function measureReads(options: BenchOptions, { stack }: BenchStack): Promise<Row[]> {
-  await using started = new AsyncDisposableStack();
-  const instances = [stack.api];
-  const env = {
-    STORE_PATH: stack.storePath,
-    BOOTSTRAP_TOKEN_FILE: stack.secrets.adminTokenFile,
-    NATS_URL: stack.nats.url,
-    NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles['pillar-api'],
-  };
-  for (const index of [2, 3, 4]) {
-    const logFile = path.join(stack.dir, 'logs', `pillar-api-${index}.log`);
-    instances.push(
-      started.use(await startService({ name: 'pillar-api', portVariable: 'HTTP_PORT', logFile, env })),
-    );
-  }
-  const clients = instances.map(({ url }) => createApiClient(url, stack.secrets.adminToken));
-  return await measureSubject(options, {
-    what: 'API reads',
-    instances,
-    callersEach: 8,
-    counter: 'colonnade_api_http_requests_total',
-    token: stack.secrets.adminToken,
-    ask: async (caller, count) => clients[caller % count]?.call('GET', '/collections/role'),
-  });
-}
-
-/** Measures four instances, then two, then one, stopping the extra ones along the way. */
-async function measureSubject(options: BenchOptions, subject: Subject): Promise<Row[]> {
-  const { what, instances, callersEach, ask } = subject;
-  const ms = WARM_UP_TRIALS * options.trialMs;
-  await drive({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
-  const measure = async (count: number, cores: number) => {
-    for (const surplus of instances.slice(count)) await surplus.kill('SIGTERM');
-    const measured = await measureLimited(options, subject, count, cores);
-    options.report(
-      `${what}, ${count} × ${cores} cores: ${measured.perSecond.median.toFixed(0)}/s; ${measured.note}`,
-    );
-    return measured;
-  };
-  const several = { 4: await measure(4, CORES_EACH), 2: await measure(2, CORES_EACH) };
-  const one = await measure(1, CORES_EACH);
-  const larger = await measure(1, 4 * CORES_EACH);
-  const rowOf = (name: string, { perSecond, isValid, note }: Measured) =>
-    ({
-      what: `${what}, ${name}`,
-      unit: '/s',
-      better: 'higher',
-      ours: perSecond,
-      floor: one.perSecond,
-      floorIs: `one instance with ${CORES_EACH} cores`,
-      note:
-        isValid && one.isValid ? note : `does not count, because the quota was not the only limit: ${note}`,
-    }) as const;
-  return [
-    ...GOALS.map(({ count, atLeast }) => {
-      const row = rowOf(`${count} instances with ${CORES_EACH} cores each`, several[count]);
-      return several[count].isValid && one.isValid ? against(row, { atLeast }) : row;
-    }),
-    rowOf(`one instance with ${4 * CORES_EACH} cores`, larger),
-  ];
-}
-
-async function measureLimited(
-  { repeats, trialMs }: BenchOptions,
-  { instances, callersEach, counter, token, ask }: Subject,
-  count: number,
-  cores: number,
-): Promise<Measured> {
-  const running = instances.slice(0, count);
-  const countRequests = () => Promise.all(running.map(({ url }) => readCounter(url, counter, token)));
-  const before = await countRequests();
-  await using limited = new AsyncDisposableStack();
-  const quotas: CpuQuota[] = [];
-  for (const { pid } of running) quotas.push(limited.use(await createCpuQuota(pid)));
-  for (const quota of quotas) await quota.limitTo(cores);
-  const idleSince = watchIdle();
-  // Scale the load with the quota, so that each instance has as many callers as it would on its own.
-  const load = { concurrency: Math.round((callersEach * count * cores) / CORES_EACH), ms: trialMs / 2 };
-  const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
-  const idle = idleSince();
-  const throttled = Math.min(
-    ...quotas.map((quota) => quota.readPeriods()).map((one) => one.throttled / one.all),
-  );
-  await limited.disposeAsync();
-  const requests = (await countRequests()).map((total, i) => total - (before[i] ?? 0));
-  const shares = requests.map((own) => percent(own / sum(requests))).join(', ');
-  return {
-    perSecond: ours.perSecond,
-    isValid: throttled >= MIN_THROTTLED && idle >= MIN_IDLE,
-    note: `throttled in ${percent(throttled)} of periods, machine ${percent(idle)} idle, shares of requests ${shares}`,
-  };
-}
-
-/** @returns a function that reports the fraction of the machine's CPU time that has been idle since this call */
-function watchIdle(): () => number {
-  const read = () => ({
-    idle: sum(cpus().map(({ times }) => times.idle)),
-    all: sum(cpus().flatMap(({ times }) => Object.values(times))),
-  });
-  const before = read();
-  return () => {
-    const { idle, all } = read();
-    return (idle - before.idle) / (all - before.all);
-  };
-}
-
-async function readCounter(url: string, name: string, token?: string): Promise<number> {
-  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-  const lines = (await (await fetch(`${url}/metrics`, { headers })).text()).split('\n');
-  return sum(lines.filter((line) => line.startsWith(name)).map((line) => Number(line.split(' ').at(-1))));
-}
-
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
-const percent = (share: number): string => `${Math.round(100 * share)}%`;

@@ -1,4 +1,6 @@
 import path from 'node:path';
+import { type Bus, connectBus } from '@colonnade/bus';
+import type { BusUser } from '@colonnade/contracts';
 import {
   type ApiClient,
   admitMaster,
@@ -86,6 +88,17 @@ export async function startBenchStack(
     await started.disposeAsync();
     throw error;
   }
+}
+
+export function connectAs({ nats, secrets }: Stack, user: BusUser): Promise<Bus> {
+  const logger = { info: () => {}, warn: () => {}, error: () => {} };
+  return connectBus({
+    servers: nats.url,
+    user,
+    nkeySeed: secrets.busNkeys[user].seed,
+    name: 'bench',
+    logger,
+  });
 }
 
 /**

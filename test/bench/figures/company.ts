@@ -1,0 +1,73 @@
+import { type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
+import { spreadOf } from '../measure.ts';
+import {
+  overHttp,
+  overNats,
+  registerRing,
+  type Send,
+  startBareQueues,
+  startEventStack,
+} from '../parts/event-services.ts';
+import { pace } from '../parts/pace.ts';
+
+const SERVICES = 100;
+const PER_SECOND = 200;
+const GOAL_MS = 250;
+const LARGE_MS = 600_000;
+const WARM_UP = { perSecond: PER_SECOND / 2, ms: 10_000 };
+
+type Result = Awaited<ReturnType<typeof pace>>;
+
+/** Measures a steady load under the default settings, from each publish until its subscriber has the event. */
+export const company: Figure = {
+  name: 'company',
+  about: '100 services that exchange 200 events a second over NATS and HTTP, compared with bare JetStream',
+  async measure(options) {
+    const floor = await sustain(options, async (owner) =>
+      overNats(owner, await startBareQueues(owner, SERVICES)),
+    );
+    if (floor.failures.length > 0) throw floor.failures[0];
+    const rows: Row[] = [];
+    for (const [name, connect] of Object.entries({ NATS: overNats, HTTP: overHttp })) {
+      const start = async (owner: AsyncDisposableStack) =>
+        connect(owner, await registerRing(owner.use(await startEventStack()).stack, SERVICES));
+      rows.push(
+        ...(await rowsOrNone(name, options, async () => rowsOf(name, await sustain(options, start), floor))),
+      );
+    }
+    return rows;
+  },
+};
+
+async function sustain(
+  { large, repeats, trialMs, report }: BenchOptions,
+  start: (owner: AsyncDisposableStack) => Promise<Send>,
+): Promise<Result> {
+  await using owned = new AsyncDisposableStack();
+  const send = await start(owned);
+  await pace(WARM_UP, send);
+  const result = await pace({ perSecond: PER_SECOND, ms: large ? LARGE_MS : 3 * repeats * trialMs }, send);
+  report(`99% within ${result.p99Ms.toFixed(0)} ms; ${describeLoad(result)}`);
+  return result;
+}
+
+function describeLoad({ perSecond, failures }: Result): string {
+  const example = failures.length > 0 ? ` (${failures[0]})` : '';
+  return `${perSecond.toFixed(0)} arrived a second, and ${failures.length} were refused or lost${example}`;
+}
+
+function rowsOf(name: string, ours: Result, floor: Result): Row[] {
+  const rowOf = (label: string, share: 'p50Ms' | 'p99Ms'): Row => ({
+    what: `${SERVICES} services over ${name}, ${label}`,
+    unit: 'ms',
+    better: 'lower',
+    ours: spreadOf([ours[share]]),
+    floor: spreadOf([floor[share]]),
+    floorIs: 'bare JetStream work queues with the same load and sync setting',
+  });
+  const goal = {
+    text: `≤ ${GOAL_MS} ms, none refused`,
+    met: ours.p99Ms <= GOAL_MS && ours.failures.length === 0,
+  };
+  return [rowOf('median', 'p50Ms'), { ...rowOf('p99', 'p99Ms'), goal, note: describeLoad(ours) }];
+}

@@ -1,0 +1,90 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { writeEstate } from '../../support/stack.ts';
+import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
+import { drive, interleave } from '../measure.ts';
+import { NO_RATE_LIMIT, overNats, registerRing, startEventStack } from '../parts/event-services.ts';
+import { pace } from '../parts/pace.ts';
+import { processorUs } from '../parts/processor.ts';
+import { startSiblings } from '../parts/siblings.ts';
+
+const SUBSCRIBERS = 100;
+/** At this rate, events are not batched, so each pays its full cost. */
+const PER_SECOND = 20;
+
+export const eventCosts: Figure = {
+  name: 'event-costs',
+  about: 'the CPU time that idle subscribers cost, and how much a flood of events slows pillar writes',
+  async measure(options) {
+    return [...(await measureSubscribers(options)), await measureFlood(options)];
+  },
+};
+
+async function measureSubscribers({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
+  await using owned = new AsyncDisposableStack();
+  const { ours, floor } = await interleave(repeats, {
+    ours: await prepareCosts(owned, SUBSCRIBERS, trialMs),
+    floor: await prepareCosts(owned, 1, trialMs),
+  });
+  const common = { unit: 'CPU ms', better: 'lower', floorIs: 'one subscriber' } as const;
+  const rowOf = (what: string, cost: keyof typeof ours) =>
+    against({ ...common, what, ours: ours[cost], floor: floor[cost] }, { atMost: 2 });
+  return [
+    rowOf(`an idle second, ${SUBSCRIBERS} subscribers`, 'idleMs'),
+    rowOf(`an event that 1 of ${SUBSCRIBERS} subscribers wants`, 'eventMs'),
+  ];
+}
+
+/** @returns a trial that measures the CPU time of the whole installation */
+async function prepareCosts(
+  owner: AsyncDisposableStack,
+  subscribers: number,
+  ms: number,
+): Promise<() => Promise<{ idleMs: number; eventMs: number }>> {
+  const { stack } = owner.use(await startEventStack());
+  const send = await overNats(owner, await registerRing(stack, subscribers));
+  const { nats, exchange, redis, kms, sink, hooks, api, mergers } = stack;
+  const pids = [nats, exchange, redis, kms, sink, hooks, api, ...mergers].flatMap((one) => one?.pid ?? []);
+  const usedUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+  const msPerSecond = async (work: () => Promise<unknown>) => {
+    const before = usedUs();
+    await work();
+    return (usedUs() - before) / ms;
+  };
+  const publish = async () => {
+    const { failures } = await pace({ perSecond: PER_SECOND, ms }, () => send(0));
+    if (failures.length > 0) throw failures[0];
+  };
+  return async () => {
+    const idleMs = await msPerSecond(() => delay(ms));
+    return { idleMs, eventMs: ((await msPerSecond(publish)) - idleMs) / PER_SECOND };
+  };
+}
+
+/** @throws if a write is refused */
+async function measureFlood({ repeats, trialMs: ms }: BenchOptions): Promise<Row> {
+  await using owned = new AsyncDisposableStack();
+  const { stack, api } = owned.use(await startEventStack({ ...NO_RATE_LIMIT, API_ROLE: 'api' }));
+  await startSiblings(owned, stack.api, 1, { API_ROLE: 'events' });
+  const send = await overNats(owned, await registerRing(stack, 4));
+  let written = 0;
+  const write = () =>
+    drive({ concurrency: 1, ms }, () =>
+      writeEstate(api).pillar({ tgt_type: 'root' }, `p${written++}`, 'a value'),
+    );
+  const { ours, floor } = await interleave(repeats, {
+    ours: async () => (await Promise.all([write(), drive({ concurrency: 64, ms }, send)]))[0],
+    floor: write,
+  });
+  return against(
+    {
+      what: 'a pillar write, while a separate process is flooded with events',
+      unit: 'ms',
+      better: 'lower',
+      ours: ours.p50Ms,
+      floor: floor.p50Ms,
+      floorIs: 'the same write without events',
+      reason: "the flood shares NATS, the disk and the machine's cores with the write",
+    },
+    { atMost: 2 },
+  );
+}

@@ -1,0 +1,103 @@
+import type { Stack } from '@colonnade/embedded';
+import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { type Host, outsideOf } from '../../events/world.ts';
+import { natsForTests } from '../../support/servers.ts';
+import { stackForTests, type TestStack } from '../../support/stack.ts';
+import { watchArrivals } from './arrivals.ts';
+
+/** Publishes an event from the service whose turn it is, and waits until its subscriber has it. */
+export type Send = (turn: number) => Promise<void>;
+
+export const NO_RATE_LIMIT = { EVENTS_PER_MINUTE: '100000000' };
+const ORDER_TYPE = {
+  type: 'order.placed',
+  schema: { type: 'object', required: ['total'], properties: { total: { type: 'integer' } } },
+};
+
+const orderOf = (id: string): object => ({ id, type: ORDER_TYPE.type, data: { total: 42 } });
+const publishSubject = (service: string): string => `colonnade.publish.v1.${service}`;
+const namesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `shop-${index}`);
+
+/** Starts an installation with an exchange and the default durability. */
+export function startEventStack(env: Readonly<Record<string, string>> = {}): Promise<TestStack> {
+  return stackForTests({ exchangePort: 0, syncAlways: true, env });
+}
+
+/** Registers services whose events have a schema. Each subscribes to the events of the one before it. */
+export async function registerRing(stack: Stack, count: number): Promise<Host[]> {
+  const names = namesOf(count);
+  const hosts: Host[] = [];
+  for (const [index, name] of names.entries()) {
+    const subscription = { events: [`${names.at(index - 1)}:*`] };
+    hosts.push(await outsideOf(stack).register(name, { types: [ORDER_TYPE], subscription }));
+  }
+  return hosts;
+}
+
+/** Starts a NATS server that has a work queue for each service, with the same names and sync setting as ours. */
+export async function startBareQueues(owner: AsyncDisposableStack, count: number): Promise<NatsUser[]> {
+  const server = owner.use(await natsForTests({ configText: 'jetstream { sync_interval: always }' }));
+  const login = () => connect({ servers: server.url, noAsyncTraces: true });
+  const manager = await jetstreamManager(owner.adopt(await login(), (one) => one.close()));
+  for (const id of namesOf(count)) {
+    const name = `INBOX_${id}`;
+    await manager.streams.add({ name, subjects: [publishSubject(id)], retention: RetentionPolicy.Workqueue });
+    await manager.consumers.add(name, { durable_name: id, ack_policy: AckPolicy.Explicit });
+  }
+  return namesOf(count).map((id) => ({ id, login }));
+}
+
+type NatsUser = { id: string; login(): Promise<NatsConnection> };
+
+/** Gives each service its own connection, on which it publishes, receives and acknowledges. */
+export async function overNats(owner: AsyncDisposableStack, services: readonly NatsUser[]): Promise<Send> {
+  const arrivals = watchArrivals();
+  const publishers: ((id: string) => Promise<unknown>)[] = [];
+  for (const service of services) {
+    const client = jetstream(
+      owner.adopt(await service.login(), (one) => one.close()),
+      { timeout: 30_000 },
+    );
+    const inbox = await client.consumers.get(`INBOX_${service.id}`, service.id);
+    const messages = await inbox.consume({
+      callback(message) {
+        message.ack();
+        arrivals.note(message.json<{ id: string }>().id);
+      },
+    });
+    owner.defer(() => messages.stop());
+    publishers.push((id) => client.publish(publishSubject(service.id), JSON.stringify(orderOf(id))));
+  }
+  return (turn) => arrivals.roundTrip(async (id) => await publishers[turn % publishers.length]?.(id));
+}
+
+/** Each service publishes one event per request, and keeps one poll open. */
+export function overHttp(owner: AsyncDisposableStack, hosts: readonly Host[]): Send {
+  const arrivals = watchArrivals();
+  let isStopping = false;
+  const receive = async (host: Host) => {
+    while (!isStopping) {
+      const { items } = await post(host, '/events/next', { limit: 100, wait_s: 5 });
+      for (const { event } of items) arrivals.note(event.id);
+      if (items.length > 0)
+        await post(host, '/events/ack', { receipts: items.map(({ receipt }) => receipt) });
+    }
+  };
+  const receiving = Promise.all(hosts.map(receive));
+  owner.defer(async () => {
+    isStopping = true;
+    await receiving;
+  });
+  return (turn) =>
+    arrivals.roundTrip((id) => post(hosts[turn % hosts.length] as Host, '/events', orderOf(id)));
+}
+
+type Polled = { items: { event: { id: string }; receipt: string }[] };
+
+/** @throws if the request is refused */
+export async function post(host: Host, route: string, body: object): Promise<Polled> {
+  const answer = await host.call(`POST ${route}`, body);
+  if (answer.status >= 300) throw new Error(`${route}: ${answer.status} ${answer.detail}`);
+  return answer;
+}

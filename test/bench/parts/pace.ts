@@ -1,0 +1,28 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Load, summarize } from '../measure.ts';
+
+/**
+ * Starts calls at a steady rate, whether or not earlier ones have finished. Each is timed from when it was due, so a
+ * client that falls behind can't hide a delay.
+ */
+export async function pace(
+  { perSecond, ms }: { perSecond: number; ms: number },
+  work: (turn: number) => Promise<unknown>,
+): Promise<Load & { failures: unknown[] }> {
+  const times: number[] = [];
+  const failures: unknown[] = [];
+  const calls: Promise<unknown>[] = [];
+  const startedMs = performance.now();
+  for (let turn = 0; turn < (perSecond * ms) / 1000; turn++) {
+    const dueMs = startedMs + (turn * 1000) / perSecond;
+    while (performance.now() < dueMs) await delay(Math.max(1, dueMs - performance.now()));
+    calls.push(
+      work(turn).then(
+        () => times.push(performance.now() - dueMs),
+        (error: unknown) => failures.push(error),
+      ),
+    );
+  }
+  await Promise.all(calls);
+  return { ...summarize(times, startedMs), failures };
+}

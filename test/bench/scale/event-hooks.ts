@@ -1,0 +1,86 @@
+import { execFileSync } from 'node:child_process';
+import { openSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import type { ServiceProcess, Stack } from '@colonnade/embedded';
+import { outsideOf } from '../../events/world.ts';
+import { against, type BenchOptions, type Row } from '../figure.ts';
+import { drive, interleave } from '../measure.ts';
+import { watchArrivals } from '../parts/arrivals.ts';
+import { connectAs } from '../parts/bench-stack.ts';
+import { NO_RATE_LIMIT, post, startEventStack } from '../parts/event-services.ts';
+import { prepareSiblings } from '../parts/siblings.ts';
+import { measureSubject } from './subject.ts';
+
+const SUBJECTS = 50;
+
+type Runners = { instances: ServiceProcess[]; ask(subject: number): Promise<void> };
+
+/** Measures a hook that does nothing, so that the cost is that of starting and recording it. */
+export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
+  await using owned = new AsyncDisposableStack();
+  return await measureSubject(options, {
+    ...(await startRunners(owned, 4, ':')),
+    what: 'event hooks',
+    callersEach: 8,
+    counter: 'colonnade_hooks_total',
+  });
+}
+
+/** Measures a hook that waits, as one that calls another system does. It needs no quota. */
+export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
+  await using owned = new AsyncDisposableStack();
+  const [three, one] = [await startRunners(owned, 3, 'sleep 0.2'), await startRunners(owned, 1, 'sleep 0.2')];
+  const load = { concurrency: SUBJECTS, ms: trialMs };
+  const { ours, floor } = await interleave(repeats, {
+    ours: () => drive(load, three.ask),
+    floor: () => drive(load, one.ask),
+  });
+  const row = { what: 'event hooks of 200 ms, 3 runners', unit: '/s', better: 'higher' } as const;
+  return [
+    against(
+      { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs: 'one runner' },
+      { atLeast: 2.4 },
+    ),
+  ];
+}
+
+/** The hook runs `command`, and then reports its event through a named pipe. The first runner leads. */
+async function startRunners(owner: AsyncDisposableStack, count: number, command: string): Promise<Runners> {
+  const { stack } = owner.use(await startEventStack(NO_RATE_LIMIT));
+  const arrivals = watchArrivals();
+  const pipe = path.join(stack.dir, 'finished');
+  execFileSync('mkfifo', [pipe]);
+  const input = owner.adopt(new Socket({ fd: openSync(pipe, 'r+') }), (socket) => void socket.destroy());
+  createInterface({ input }).on('line', arrivals.note);
+  const script = `#!/bin/sh\n${command}\necho "$COLONNADE_EVENT_ID" > '${pipe}'\n`;
+  await writeFile(path.join(stack.hooksDir, 'external-event', '10-report'), script, { mode: 0o755 });
+  const type = 'order.placed';
+  const shop = await outsideOf(stack).register('shop', { types: [{ type }] });
+  return {
+    instances: await replaceRunner(owner, stack, count),
+    ask: (subject) => arrivals.roundTrip((id) => post(shop, '/events', { id, type, subject: `/${subject}` })),
+  };
+}
+
+/** Replaces the stack's hook-runner with a leader and standbys, each with its own folder, as on several hosts. */
+async function replaceRunner(
+  owner: AsyncDisposableStack,
+  stack: Stack,
+  count: number,
+): Promise<ServiceProcess[]> {
+  await using provisioner = await connectAs(stack, 'provisioner');
+  await provisioner.provisionStreams({ maxHookHistoryBytes: 2 ** 28 });
+  const start = await prepareSiblings(owner, stack.hooks);
+  await stack.hooks.kill('SIGTERM');
+  return await Array.fromAsync({ length: count }, (_, index) =>
+    start({
+      HOOKS_STATE_DIR: path.join(stack.dir, `hooks-${index}`),
+      HOOKS_HISTORY_COPY: 'true',
+      HOOKS_FAILOVER: index === 0 ? 'first' : 'standby',
+      HOOKS_ON_STANDBYS: 'true',
+    }),
+  );
+}

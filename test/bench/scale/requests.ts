@@ -1,0 +1,69 @@
+import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { writeEstate } from '../../support/stack.ts';
+import type { BenchOptions, Row } from '../figure.ts';
+import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+import { prepareOpening } from '../parts/opening.ts';
+import { startSiblings } from '../parts/siblings.ts';
+import { measureSubject } from './subject.ts';
+
+const SECRETS_PER_BATCH = 20;
+
+export async function measureMerges(options: BenchOptions): Promise<Row[]> {
+  await using bench = await startBenchStack('sqlite', 4);
+  const bridge = bench.connect(await bench.addMaster('m1'), true);
+  await fillBenchEstate(bench.api, 'm1');
+  return await measureSubject(options, {
+    what: 'merges',
+    instances: bench.stack.mergers,
+    callersEach: 64,
+    counter: 'colonnade_merger_requests_total',
+    ask: () => askForPillar(bridge),
+  });
+}
+
+export async function measureKms(options: BenchOptions): Promise<Row[]> {
+  await using owned = new AsyncDisposableStack();
+  const bench = owned.use(await startBenchStack('sqlite'));
+  const { bus, open } = await prepareOpening(bench, SECRETS_PER_BATCH);
+  owned.use(bus);
+  return await measureSubject(options, {
+    what: `crypto-kms, batches of ${SECRETS_PER_BATCH} secrets`,
+    instances: [bench.stack.kms, ...(await startSiblings(owned, bench.stack.kms, 3))],
+    callersEach: 32,
+    counter: 'colonnade_kms_requests_total',
+    ask: open,
+  });
+}
+
+export function measureReads(options: BenchOptions): Promise<Row[]> {
+  return measureApi(options, { what: 'API reads' }, (api) => api.call('GET', '/collections/role'));
+}
+
+export function measureWrites(options: BenchOptions): Promise<Row[]> {
+  let written = 0;
+  return measureApi(options, { what: 'API writes', isSerial: true }, (api) =>
+    writeEstate(api).pillar({ tgt_type: 'collection', collection_id: 'spare' }, `p${written++}`, 'a value'),
+  );
+}
+
+async function measureApi(
+  options: BenchOptions,
+  kind: { what: string; isSerial?: boolean },
+  call: (api: ApiClient) => Promise<unknown>,
+): Promise<Row[]> {
+  await using owned = new AsyncDisposableStack();
+  const { stack, api, addMaster } = owned.use(await startBenchStack('sqlite'));
+  await addMaster('m1');
+  await fillBenchEstate(api, 'm1');
+  await writeEstate(api).collection('spare');
+  const instances = [stack.api, ...(await startSiblings(owned, stack.api, 3))];
+  const clients = instances.map(({ url }) => createApiClient(url, stack.secrets.adminToken));
+  return await measureSubject(options, {
+    ...kind,
+    instances,
+    callersEach: 8,
+    counter: 'colonnade_api_http_requests_total',
+    token: stack.secrets.adminToken,
+    ask: (caller, count) => call(clients[caller % count] as ApiClient),
+  });
+}

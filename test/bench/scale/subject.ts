@@ -1,0 +1,123 @@
+import { cpus } from 'node:os';
+import type { ServiceProcess } from '@colonnade/embedded';
+import { against, type BenchOptions, type Row } from '../figure.ts';
+import { drive, interleave, type Spread } from '../measure.ts';
+import { type CpuQuota, createCpuQuota } from '../parts/cpu-quota.ts';
+
+/** Small enough that four instances, the other services and the client fit on two cores. */
+const CORES_EACH = 0.1;
+const GOALS = [
+  { count: 2, atLeast: 1.7 },
+  { count: 4, atLeast: 3 },
+] as const;
+const WARM_UP_TRIALS = 8;
+/** Below these thresholds, the bottleneck was something other than the quota. */
+const MIN_THROTTLED = 0.9;
+const MIN_IDLE = 0.2;
+
+/** Four running instances of a service. `ask` sends a request to one of the first `count` instances. */
+type Subject = {
+  what: string;
+  instances: readonly ServiceProcess[];
+  callersEach: number;
+  /** The name of the metric that counts an instance's requests. */
+  counter: string;
+  /** pillar-api shows its metrics only to a caller with a token. */
+  token?: string;
+  /** All instances wait for one store, so there is no goal. */
+  isSerial?: boolean;
+  ask(caller: number, count: number): Promise<unknown>;
+};
+
+type Measured = { perSecond: Spread; isValid: boolean; note: string };
+
+/** Measures four instances, then two, then one, stopping the extra ones along the way. */
+export async function measureSubject(options: BenchOptions, subject: Subject): Promise<Row[]> {
+  const { what, instances, callersEach, ask } = subject;
+  const ms = WARM_UP_TRIALS * options.trialMs;
+  await drive({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
+  const measure = async (count: number, cores: number) => {
+    for (const surplus of instances.slice(count)) await surplus.kill('SIGTERM');
+    // Let the remaining instances take over.
+    await drive({ concurrency: count * callersEach, ms: options.trialMs }, (caller) => ask(caller, count));
+    const measured = await measureLimited(options, subject, count, cores);
+    options.report(
+      `${what}, ${count} × ${cores} cores: ${measured.perSecond.median.toFixed(0)}/s; ${measured.note}`,
+    );
+    return measured;
+  };
+  const several = { 4: await measure(4, CORES_EACH), 2: await measure(2, CORES_EACH) };
+  const one = await measure(1, CORES_EACH);
+  const larger = await measure(1, 4 * CORES_EACH);
+  const rowOf = (name: string, { perSecond, isValid, note }: Measured) =>
+    ({
+      what: `${what}, ${name}`,
+      unit: '/s',
+      better: 'higher',
+      ours: perSecond,
+      floor: one.perSecond,
+      floorIs: `one instance with ${CORES_EACH} cores`,
+      note:
+        isValid && one.isValid ? note : `does not count, because the quota was not the only limit: ${note}`,
+    }) as const;
+  return [
+    ...GOALS.map(({ count, atLeast }) => {
+      const row = rowOf(`${count} instances with ${CORES_EACH} cores each`, several[count]);
+      return several[count].isValid && one.isValid && !subject.isSerial ? against(row, { atLeast }) : row;
+    }),
+    rowOf(`one instance with ${4 * CORES_EACH} cores`, larger),
+  ];
+}
+
+async function measureLimited(
+  { repeats, trialMs }: BenchOptions,
+  { instances, callersEach, counter, token, ask }: Subject,
+  count: number,
+  cores: number,
+): Promise<Measured> {
+  const running = instances.slice(0, count);
+  const countRequests = () => Promise.all(running.map(({ url }) => readCounter(url, counter, token)));
+  const before = await countRequests();
+  await using limited = new AsyncDisposableStack();
+  const quotas: CpuQuota[] = [];
+  for (const { pid } of running) quotas.push(limited.use(await createCpuQuota(pid)));
+  for (const quota of quotas) await quota.limitTo(cores);
+  const idleSince = watchIdle();
+  // Scale the load with the quota, so that each instance has as many callers as it would on its own.
+  const load = { concurrency: Math.round((callersEach * count * cores) / CORES_EACH), ms: trialMs / 2 };
+  const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
+  const idle = idleSince();
+  const throttled = Math.min(
+    ...quotas.map((quota) => quota.readPeriods()).map((one) => one.throttled / one.all),
+  );
+  await limited.disposeAsync();
+  const requests = (await countRequests()).map((total, i) => total - (before[i] ?? 0));
+  const shares = requests.map((own) => percent(own / sum(requests))).join(', ');
+  return {
+    perSecond: ours.perSecond,
+    isValid: throttled >= MIN_THROTTLED && idle >= MIN_IDLE,
+    note: `throttled in ${percent(throttled)} of periods, machine ${percent(idle)} idle, shares of requests ${shares}`,
+  };
+}
+
+/** @returns a function that reports the fraction of the machine's CPU time that has been idle since this call */
+function watchIdle(): () => number {
+  const read = () => ({
+    idle: sum(cpus().map(({ times }) => times.idle)),
+    all: sum(cpus().flatMap(({ times }) => Object.values(times))),
+  });
+  const before = read();
+  return () => {
+    const { idle, all } = read();
+    return (idle - before.idle) / (all - before.all);
+  };
+}
+
+async function readCounter(url: string, name: string, token?: string): Promise<number> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const lines = (await (await fetch(`${url}/metrics`, { headers })).text()).split('\n');
+  return sum(lines.filter((line) => line.startsWith(name)).map((line) => Number(line.split(' ').at(-1))));
+}
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+const percent = (share: number): string => `${Math.round(100 * share)}%`;
