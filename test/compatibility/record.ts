@@ -6,7 +6,7 @@ import { recordHooks } from './hook-recorder.ts';
 import { type Installation, PATIENT, startInstallation } from './installation.ts';
 import type { Fields, Step } from './scenario/step.ts';
 
-/** What each step observed, by its name. */
+/** The observations of each step, by its name. */
 export type Recording = Record<string, Fields>;
 
 /** Runs a scenario on a new installation of `program`, which is the path of a CLI. */

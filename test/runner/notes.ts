@@ -1,4 +1,4 @@
-// What a test process tells the runner besides its test events. Notes are written synchronously to stderr, so they
+// A test process sends the runner notes besides its test events. They are written synchronously to stderr, so they
 // arrive even if the process then crashes or hangs.
 import { existsSync, readFileSync, writeSync } from 'node:fs';
 

@@ -33,7 +33,7 @@ export function startThreadsCheaply(bundles: string, libraries: string): void {
 }
 
 /**
- * Returns a port that stands in for a new Worker: it carries the same messages, and emits `exit`. A crash of the
+ * Returns a port that behaves like a new Worker: it carries the same messages, and emits `exit`. A crash of the
  * thread is an uncaught error, so it fails the test.
  */
 function borrowWriter(hostFile: string, options: unknown): MessagePort {

@@ -1,4 +1,4 @@
-// Tests which images a Compose host uses when its registry is unreachable. A script stands in for ssh and Docker.
+// Tests which images a Compose host uses when its registry is unreachable. A script replaces ssh and Docker.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -233,7 +233,7 @@ test('an issuer is new until a host has it', { skip }, async (t) => {
   assert.deepEqual(newIssuersOf(site, [{ ...api, files: filesOf(site, api), started: '' }]), []);
 });
 
-test('Valkey stands in for a missing or old Redis, and is prescribed from RHEL 9.7', { skip }, async (t) => {
+test('Valkey replaces a missing or old Redis, and is prescribed from RHEL 9.7', { skip }, async (t) => {
   const site = await siteOf(t, THREE);
   const valkey = { ...COMPLETE, 'valkey-server': 'Valkey server v=8.1.1 sha=00000000:0' };
   const files = (part: 'redis' | 'sentinel') => filesOf(site, { part, host: 'a' });

@@ -151,7 +151,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
     await writeFile(path.join(kms.dir, 'jwt'), await jwt.sign(privateKey));
     await writeFile(path.join(kms.dir, 'token'), `${bao.token}\n`);
     const transit = (env: string, verb: string) =>
-      `BAO_ADDR=${bao.url} ${env} ${process.execPath} '${RECIPES}'/transit.mjs ${verb} transit/pillars`;
+      `BAO_ADDR=${bao.url} ${env} '${process.execPath}' '${RECIPES}'/transit.mjs ${verb} transit/pillars`;
     const [asOperator, asPod] = [
       'BAO_TOKEN_FILE=token',
       'BAO_ROLE=colonnade BAO_AUTH_PATH=pods BAO_JWT_FILE=jwt',
@@ -199,7 +199,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
       await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.seal([btoa(KEY)])));
       const periodic = await giveToken({ period: '1h' });
       await using _running = await startChecking(
-        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token ${process.execPath} '${RECIPES}'/transit.mjs unwrap transit/pillars <wrapped`,
+        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token '${process.execPath}' '${RECIPES}'/transit.mjs unwrap transit/pillars <wrapped`,
       );
       const atStart = await expiryOf(periodic);
       await waitFor('a renewal', async () => (await expiryOf(periodic)) > atStart, PATIENT);

@@ -3,7 +3,7 @@ import type { JetStreamAccountStats } from '@nats-io/jetstream';
 import { millis } from '@nats-io/transport-node';
 import type { PresentStreams, WantedStream } from '../streams.ts';
 
-/** What should exist after provisioning, and what exists now. */
+/** The streams that should exist after provisioning, and those that exist now. */
 export type Demand = {
   streams: readonly WantedStream[];
   consumers: readonly ConsumerDefinition[];

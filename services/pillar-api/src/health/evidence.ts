@@ -35,7 +35,7 @@ export type Sources = SubscriberParts & {
 };
 /** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
 export type Keep = <T>(create: (sources: Sources) => T) => T;
-/** What every check gets. Evidence that could not be read is empty or undefined. */
+/** The input of every check. Evidence that could not be read is empty or undefined. */
 export type Seen = Awaited<ReturnType<typeof collectEvidence>>;
 
 const SURVEY_KEPT_MS = 3000;
