@@ -40,6 +40,10 @@ export const settings = {
     default: '8080',
     help: 'Port that the API listens on. 0 picks a free port',
   }),
+  apiRole: setting('API_ROLE', oneOf(['all', 'api', 'events']), {
+    default: 'all',
+    help: '`events` only accepts and delivers events. `api` leaves delivery and publishes over NATS to other processes',
+  }),
   ...storeSettings,
   storeRestored: setting('STORE_RESTORED', trueOrFalse, {
     default: 'false',
@@ -112,7 +116,7 @@ export const settings = {
     help: 'Requests that a token or user can send in one burst after being idle',
   }),
   eventsPerMinute: setting('EVENTS_PER_MINUTE', wholeNumber({ min: 1 }), {
-    default: '600',
+    default: '12000',
     help: 'Events that a service may publish per minute through each process. Further events get 429',
   }),
   ...exchangeSettings,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { EstateSnapshot } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { createFeed } from './estate/live-feed/feed.ts';
-import { type JobParts, leasesOf, pillarApiJobs } from './jobs.ts';
+import { type JobParts, leasesOf, estateJobs } from './jobs.ts';
 
 test('the leases keep the names that earlier versions use', () => {
   const leases = leasesOf({} as JobParts['store'], { relayLeaseMs: 1 });
@@ -36,11 +36,9 @@ test('listeners are notified of a write that arrives during a poll, without wait
   const parts = {
     config: { changesPollMs: 3_600_000 },
     changes,
-    retention: {},
     events: {},
-    subscriptions: {},
   };
-  await using job = startJob(pillarApiJobs(parts as unknown as JobParts).streamChanges);
+  await using job = startJob(estateJobs(parts as unknown as JobParts).streamChanges);
   await job.idle();
   const write = () => {
     tick += 1;

@@ -54,7 +54,7 @@ export function declineLeases(store: EstateStore, declines: () => boolean): Esta
 }
 
 export type JobParts = {
-  config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs'>;
+  config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs' | 'apiRole'>;
   store: EstateStore;
   estate: Estate;
   memberships: MembershipRepair;
@@ -76,8 +76,12 @@ export type JobParts = {
   recordRetired(): Promise<void>;
 };
 
-export function pillarApiJobs(parts: JobParts) {
-  const { config, store, relay, taskStates, changes, retention, rewrap, subscriptions, events } = parts;
+type Needs<Name extends keyof JobParts> = Pick<JobParts, Name>;
+
+export type JobName = keyof ReturnType<typeof estateJobs> | keyof ReturnType<typeof upkeepJobs> | keyof ReturnType<typeof identityJobs> | keyof ReturnType<typeof httpJobs> | keyof ReturnType<typeof healthJobs> | keyof ReturnType<typeof eventJobs>;
+
+export function estateJobs(parts: Needs<'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'>) {
+  const { config, store, relay, taskStates, changes, events } = parts;
   const leases = leasesOf(store, config);
   return {
     // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
@@ -107,6 +111,33 @@ export function pillarApiJobs(parts: JobParts) {
       run: () => changes.beat(),
       logFailure: events.changesFailed,
     },
+    // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
+    generateValues: {
+      everyMs: 1000,
+      when: () => parts.generator.isDue(),
+      lease: leases.generator,
+      run: (round) => parts.generator.run(round),
+      backoff: { firstMs: 1000, maxMs: 30_000 },
+      logFailure: (error) => events.jobFailed('generateValues', error),
+    },
+    // Every process runs this without a lease, because the store rejects a duplicate repair.
+    repairMemberships: {
+      everyMs: 5000,
+      run: () => parts.memberships.run(),
+      logFailure: (error) => events.jobFailed('repairMemberships', error),
+    },
+    measureOutbox: {
+      everyMs: 1000,
+      run: () => measureOutbox(store, events),
+      logFailure: (error) => events.jobFailed('measureOutbox', error),
+    },
+  } satisfies JobTable;
+}
+
+export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate'>) {
+  const { config, store, retention, rewrap, events } = parts;
+  const leases = leasesOf(store, config);
+  return {
     trimHistory: {
       everyMs: retention.everyMs,
       waitsFirst: true,
@@ -123,40 +154,31 @@ export function pillarApiJobs(parts: JobParts) {
       run: (round) => rewrap.run(round),
       logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
     },
-    // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
-    generateValues: {
-      everyMs: 1000,
-      when: () => parts.generator.isDue(),
-      lease: leases.generator,
-      run: (round) => parts.generator.run(round),
-      backoff: { firstMs: 1000, maxMs: 30_000 },
-      logFailure: (error) => events.jobFailed('generateValues', error),
+    sweepSignIns: {
+      everyMs: 600_000,
+      waitsFirst: true,
+      lease: leases.signIns,
+      run: () => sweepSignIns(store),
+      logFailure: (error) => events.jobFailed('sweepSignIns', error),
     },
-    // Every process runs this without a lease, because the store rejects a duplicate repair.
-    repairMemberships: {
-      everyMs: 5000,
-      run: () => parts.memberships.run(),
-      logFailure: (error) => events.jobFailed('repairMemberships', error),
+    closeExpiredProposals: {
+      everyMs: 600_000,
+      waitsFirst: true,
+      lease: leases.proposals,
+      run: () => closeExpired(parts.estate),
+      logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
-    // Runs until it has succeeded once. After that, the client reconnects by itself.
-    connectExchange: {
-      run: () => subscriptions.connect().then(parts.wakeDelivery),
-      ...reportDelivery(events.delivery),
+    sweepImports: {
+      everyMs: 60_000,
+      run: () => sweepImports(store, events),
+      logFailure: (error) => events.jobFailed('sweepImports', error),
     },
-    // Lets the other instances notice a lost host, and disconnects those that have gone silent.
-    exchangeHeartbeat: {
-      everyMs: HEARTBEAT_MS,
-      run: subscriptions.heartbeat,
-      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
-    },
-    // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
-    deliverEvents: {
-      everyMs: 1000,
-      when: () => subscriptions.deliveryParts() !== undefined,
-      lease: leases.delivery,
-      run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
-      ...reportDelivery(events.delivery),
-    },
+  } satisfies JobTable;
+}
+
+export function identityJobs(parts: Needs<'events' | 'registerNewAdmin' | 'recordRetired'>) {
+  const { events } = parts;
+  return {
     // Runs until the token is registered.
     registerNewAdmin: {
       run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
@@ -167,20 +189,19 @@ export function pillarApiJobs(parts: JobParts) {
       run: parts.recordRetired,
       logFailure: (error) => events.jobFailed('recordRetired', error),
     },
-    // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
-    makeRoom: {
-      everyMs: 10_000,
-      run: () => parts.room.make(),
-      backoff: { firstMs: 100, maxMs: 2000 },
-      logFailure: (error) => events.jobFailed('makeRoom', error),
-    },
+  } satisfies JobTable;
+}
+
+export function httpJobs(parts: Needs<'denials'>) {
+  return {
     // No `logFailure`: the report logs its own failure, along with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
-    measureOutbox: {
-      everyMs: 1000,
-      run: () => measureOutbox(store, events),
-      logFailure: (error) => events.jobFailed('measureOutbox', error),
-    },
+  } satisfies JobTable;
+}
+
+export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'evidence'>) {
+  const { store, events } = parts;
+  return {
     measureTokenEnds: {
       everyMs: 300_000,
       run: () => measureTokenEnds(store, events),
@@ -202,24 +223,38 @@ export function pillarApiJobs(parts: JobParts) {
       },
       logFailure: (error) => events.jobFailed('watchMinionReports', error),
     },
-    sweepSignIns: {
-      everyMs: 600_000,
-      waitsFirst: true,
-      lease: leases.signIns,
-      run: () => sweepSignIns(store),
-      logFailure: (error) => events.jobFailed('sweepSignIns', error),
+  } satisfies JobTable;
+}
+
+export function eventJobs(parts: Needs<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>) {
+  const { config, store, subscriptions, events } = parts;
+  const leases = leasesOf(store, config);
+  return {
+    // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
+    makeRoom: {
+      everyMs: 10_000,
+      run: () => parts.room.make(),
+      backoff: { firstMs: 100, maxMs: 2000 },
+      logFailure: (error) => events.jobFailed('makeRoom', error),
     },
-    closeExpiredProposals: {
-      everyMs: 600_000,
-      waitsFirst: true,
-      lease: leases.proposals,
-      run: () => closeExpired(parts.estate),
-      logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
+    // Runs until it has succeeded once. After that, the client reconnects by itself.
+    connectExchange: {
+      run: () => subscriptions.connect().then(parts.wakeDelivery),
+      ...reportDelivery(events.delivery),
     },
-    sweepImports: {
-      everyMs: 60_000,
-      run: () => sweepImports(store, events),
-      logFailure: (error) => events.jobFailed('sweepImports', error),
+    // Lets the other instances notice a lost host, and disconnects those that have gone silent.
+    exchangeHeartbeat: {
+      everyMs: HEARTBEAT_MS,
+      run: subscriptions.heartbeat,
+      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
+    },
+    // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
+    deliverEvents: {
+      everyMs: 1000,
+      when: () => config.apiRole !== 'api' && subscriptions.deliveryParts() !== undefined,
+      lease: leases.delivery,
+      run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
+      ...reportDelivery(events.delivery),
     },
   } satisfies JobTable;
 }

@@ -13,7 +13,7 @@ import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createRelay, ROUNDS } from '../src/estate/outbox-relay.ts';
-import { type JobParts, leasesOf, pillarApiJobs } from '../src/jobs.ts';
+import { type JobParts, leasesOf, estateJobs } from '../src/jobs.ts';
 import { type ApiWorld, plain, readStream, sendPlain, startWorld } from './support.ts';
 
 type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
@@ -73,11 +73,9 @@ describe('the relay', () => {
       config,
       store,
       events,
-      retention: {},
-      subscriptions: {},
       relay: createRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
     };
-    const started = scope.use(startJob(pillarApiJobs(parts as unknown as JobParts).relayOutbox));
+    const started = scope.use(startJob(estateJobs(parts as unknown as JobParts).relayOutbox));
     return { started, told };
   }
 

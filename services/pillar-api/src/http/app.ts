@@ -41,7 +41,7 @@ import {
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { rateKeyOfHost } from './key-rates.ts';
-import { noRouteError, refuseEmptyId } from './no-route.ts';
+import { noRouteError, refuseEmptyId, wrongRoleError } from './no-route.ts';
 import { addOutcome } from './outcome.ts';
 import { withParser } from './own-parser.ts';
 import { fromHttpError, PROBLEMS, writeProblem } from './problem.ts';
@@ -82,6 +82,8 @@ export type AppOptions = {
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
+  /** Set for the `events` role, which lacks most routes. */
+  isForEvents?: boolean;
   /** The liveness, readiness and metrics routes. */
   opsRoutes: readonly OpsRoute[];
   metricsAnonymous: boolean;
@@ -117,7 +119,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
   const noRoute = (request: FastifyRequest, reply: FastifyReply) =>
-    noRouteError(app, unrouted.reasonOf(request), request, reply);
+    noRouteError(app, unrouted.reasonOf(request) ?? (options.isForEvents ? wrongRoleError() : undefined), request, reply);
   app.setErrorHandler(
     options.audit.errorHandler((error, request, reply) => {
       const thrown = isForeignMethod(error, request) ? noRoute(request, reply) : error;

@@ -25,6 +25,13 @@ export function noRouteError(
   return new ColonnadeError('method_not_allowed', `this path accepts only ${allowed.join(', ')}`);
 }
 
+export function wrongRoleError(): ColonnadeError {
+  return new ColonnadeError(
+    'not_found',
+    'this pillar-api has API_ROLE=events, so it serves only POST /events, /events/next and /events/ack: send other requests to one with another role',
+  );
+}
+
 /**
  * Rejects a path such as `GET /masters/`, so that a script with an empty ID fails instead of getting the list.
  * @throws ColonnadeError `not_found`, pointing to the list route

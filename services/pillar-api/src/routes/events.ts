@@ -13,16 +13,23 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { implement, type Route } from '../http/route.ts';
 import { callingService } from '../service-events/accept.ts';
-import { publishRoute } from '../service-events/over-http.ts';
+import { type PublishParts, publishRoute } from '../service-events/over-http.ts';
 import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
+
+type PullParts = Pick<PublishParts, 'estate'> & Pick<Parts, 'subscriptions'>;
+
+/** The only operations that the `events` role serves. */
+export function publishAndPull(parts: PublishParts & PullParts): readonly Route[] {
+  return [publishRoute(parts), ...pullRoutes(parts)];
+}
 
 /** Routes for services to publish and pull events, and for admins to inspect them. */
 export function eventRoutes(parts: Parts): readonly Route[] {
   const { estate, bus } = parts;
   return [
-    publishRoute(parts),
+    ...publishAndPull(parts),
     implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: asked = 100 } }) => {
       const limit = Number(asked);
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
@@ -50,7 +57,6 @@ export function eventRoutes(parts: Parts): readonly Route[] {
       } else await retryRemoved(bus, seq, call);
       return {};
     }),
-    ...pullRoutes(parts),
   ];
 }
 
@@ -73,7 +79,7 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
   }
 }
 
-function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
+function pullRoutes({ estate, subscriptions }: PullParts): readonly Route[] {
   const subscriberFor = async (principal: Principal) =>
     requireSubscriber((await callingService(estate, principal)).service);
   return [

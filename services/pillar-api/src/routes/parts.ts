@@ -65,6 +65,7 @@ export type Parts = SignInSetup & {
     | 'mongodbImportMaxMib'
   >;
   schemas: Schemas;
+  eventSchemas: Schemas;
   examine: Examine;
   evidence: StateEvidence;
   references: ReferenceCache;

@@ -21,7 +21,7 @@ import { NoRoom, type Room } from './room.ts';
 export type AcceptParts = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
   room: Pick<Room, 'store'>;
-  schemas: Pick<Schemas, 'faultsOf'>;
+  eventSchemas: Pick<Schemas, 'faultsOf'>;
   events: Pick<Events, 'serviceEvent'>;
 };
 
@@ -31,7 +31,7 @@ export type Sender = { service: ServiceRecord; enrolment: string; rateKey: strin
  * Identifies the calling service.
  * @throws ColonnadeError `forbidden`, `unauthorized`
  */
-export async function callingService(estate: Estate, { workload, rateKey }: Principal): Promise<Sender> {
+export async function callingService(estate: Pick<Estate, 'store'>, { workload, rateKey }: Principal): Promise<Sender> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
     throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
@@ -46,7 +46,7 @@ export async function callingService(estate: Estate, { workload, rateKey }: Prin
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function acceptEvent(
-  { bus, schemas, events }: AcceptParts,
+  { bus, eventSchemas, events }: AcceptParts,
   { service, rateKey }: Sender,
   body: Value,
   call: Call,
@@ -56,7 +56,7 @@ export async function acceptEvent(
       event: decodeEvent(body),
       dataJson: partsOfJson(orderedText(body)).get('data') ?? 'null',
     };
-    await checkServiceEvent(schemas, rateKey, service, incoming);
+    await checkServiceEvent(eventSchemas, rateKey, service, incoming);
     return incoming;
   } catch (thrown) {
     const reason = refusalReason(thrown);

@@ -11,8 +11,8 @@ import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent 
 import { readEventRequest } from './http-binding.ts';
 import type { Incoming } from './publish.ts';
 
-type PublishParts = AcceptParts & {
-  estate: Estate;
+export type PublishParts = AcceptParts & {
+  estate: Pick<Estate, 'store'>;
   eventRates: RateLimiter;
   config: { eventsPerMinute: number };
 };

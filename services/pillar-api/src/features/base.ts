@@ -1,0 +1,101 @@
+import { openAuditor } from '@colonnade/audit';
+import { type Bus, busChecks, connectService, type ServedService } from '@colonnade/bus';
+import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
+import { placeOf } from '@colonnade/estate-store/settings';
+import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
+import { createHealth, createMetrics, type Health, type Logger } from '@colonnade/service-kit';
+import { startFitness } from '@colonnade/service-kit/fitness';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { VERSION } from '@colonnade/service-kit/version';
+import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
+import { readOidc } from '../auth/oidc.ts';
+import { readSignInSetup } from '../auth/sign-in-setup.ts';
+import { type PillarApiConfig } from '../config.ts';
+import { watchWrites } from '../health/store-writes.ts';
+import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
+import { recordRetired, retireBootstrapTokens } from '../identity/retired-token.ts';
+import { declineLeases, identityJobs } from '../jobs.ts';
+import { createKms } from '../kms/kms.ts';
+import { createEvents } from '../telemetry.ts';
+import { createJobList } from './job-list.ts';
+
+export const SERVICE = { name: 'pillar-api', version: VERSION, description: 'Owns the estate; HTTP' } as const;
+
+export type Base = Awaited<ReturnType<typeof openBase>>;
+
+/** Opens the store, the bus and the other things that every role needs. Features add their resources to `stack`. */
+export async function openBase(stack: AsyncDisposableStack, config: PillarApiConfig, logger: Logger) {
+  const metrics = createMetrics(SERVICE.name);
+  const events = createEvents(logger, metrics);
+  const signInSetup = readSignInSetup(config, events.issuerFailed);
+  const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
+  const store = stack.use(watchWrites(await openStore(config, logger), metrics));
+  const retired = isRetired ? await retireBootstrapTokens(store) : [];
+  const bootstrap = { store, file: config.bootstrapTokenFile, events };
+  await registerFirstAdmin(bootstrap);
+  const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
+  stack.use(
+    watchFiles(metrics, [
+      [config.exchangeCaFile, checkCaFile],
+      [config.storeCaFile, checkCaFile],
+      [config.storeCertificateKeyFile, checkKeyPair],
+    ]),
+  );
+  const { auditor, watch } = stack.use(openAuditor({ bus, service: SERVICE.name, config, logger, metrics }));
+  const kms = createKms(bus);
+  const health = createHealth();
+  health.addCheck('store', () => store.ping());
+  health.addCheck('nats', () => bus.ping());
+  const jobs = createJobList(metrics);
+  jobs.add(identityJobs({
+    events,
+        registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
+        recordRetired: () => recordRetired(auditor, retired),
+  }));
+  const opened = { stack, config, logger, metrics, events, store, bus, auditor, watch, kms, health, jobs };
+  return {
+    ...opened,
+    ...watchFitness(opened),
+    signInSetup,
+    isRetired,
+    oidc: readOidc(config, signInSetup.signInSettings?.people),
+    keys: createKeySet({ fetchKeys: (call) => kms.jwks(call) }),
+    rates: createRateLimiter({ perMinute: config.requestsPerMinute, burst: config.requestsBurst }),
+  };
+}
+
+function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
+  const place = placeOf(config);
+  const fault = place.kind === 'sqlite' ? findSqliteFault() : undefined;
+  if (fault !== undefined) logger.warn({}, fault);
+  return openEstateStore(place, {
+    newIncarnation: config.storeRestored,
+    onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
+    onWarning: (warning) => logger.warn({}, warning),
+  });
+}
+
+type FitnessParts = { stack: AsyncDisposableStack; config: PillarApiConfig; logger: Logger; store: EstateStore; bus: Bus; health: Health };
+
+function watchFitness({ stack, config, logger, store, bus, health }: FitnessParts) {
+  /** Filled in once the process answers requests on the bus. */
+  const onBus: { served?: ServedService } = {};
+  const fitness = stack.use(
+    startFitness({
+      service: SERVICE.name,
+      ...(config.apiRole !== 'all' && { role: config.apiRole }),
+      hostName: config.hostName,
+      channel: bus.peers,
+      checks: { store: () => store.ping(), ...busChecks(bus) },
+      canTakeOver: () => onBus.served !== undefined,
+      health,
+      logger,
+    }),
+  );
+  // Without NATS, a process cannot hear of a fit sibling, but it has no use for a lease either.
+  const jobStore = declineLeases(
+    store,
+    () => fitness.standsDown() || (fitness.isUnfit() && !bus.isConnected()),
+  );
+  return { fitness, jobStore, onBus };
+}

@@ -1,0 +1,76 @@
+import { LIMITS } from '@colonnade/contracts';
+import { type EstateStore } from '@colonnade/estate-store';
+import { createGate } from '../approvals/gate.ts';
+import { listSignInRoles } from '../auth/sign-in-roles.ts';
+import { createReferenceCache } from '../effects/reference-cache.ts';
+import { createChanges } from '../estate/live-feed/changes.ts';
+import { createRelay } from '../estate/outbox-relay.ts';
+import { createOlderApiCheck } from '../estate/upgraded.ts';
+import { createGenerator } from '../generated/generator.ts';
+import { leasesOf, estateJobs } from '../jobs.ts';
+import { createLifecycle } from '../minions/lifecycle.ts';
+import { createMembershipRepair } from '../minions/membership/repair.ts';
+import { createSyntaxCheck } from '../pipeline/checks/syntax.ts';
+import { createEstate } from '../pipeline/submit.ts';
+import { describeWrite } from '../routes/write-outcome.ts';
+import { createSchemas } from '../schemas/schemas.ts';
+import { createTaskIdentities } from '../tasks/task-identities.ts';
+import { createTaskStates } from '../tasks/task-states.ts';
+import type { Base } from './base.ts';
+
+export type EstateFeature = ReturnType<typeof addEstate>;
+
+/** Adds the pipeline that writes the estate, and the jobs that follow each write. */
+export function addEstate(base: Base) {
+  const { stack, config, store, jobStore, bus, kms, auditor, events, jobs, signInSetup, oidc } = base;
+  base.health.addCheck('outbox', () => checkOutbox(store, config.outboxMaxAgeMs));
+  const schemas = stack.use(createSchemas());
+  const relay = createRelay({ store, bus, events, lease: leasesOf(jobStore, config).relay });
+  const taskStates = createTaskStates({ store, bus, onFault: events.taskStatesFailed });
+  const changes = createChanges(store);
+  const references = createReferenceCache(store);
+  const lifecycle = createLifecycle(store, bus, config.deletionHooks);
+  const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
+  const estate = createEstate({
+    store,
+    kms,
+    schemas,
+    references,
+    lifecycle,
+    compatibility: config.compatibility,
+    createGate: (parts) => createGate({ ...parts, config, hasOlderApi: createOlderApiCheck(bus) }),
+    listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
+    checkSyntax: createSyntaxCheck(bus),
+    describeWrite: (change, outcome) =>
+      describeWrite(
+        { store, references, logFailure: (error) => events.jobFailed('countMinions', error) },
+        change,
+        outcome,
+      ),
+    maxMutations: maxBytes / LIMITS.importChangeBytes,
+    onUnsettled: (): void => memberships.ask(),
+    onChecksFailed: (error) => events.jobFailed('checkEmergency', error),
+    onWritten(mutations, isBulk): void {
+      if (isBulk) generator.ask();
+      generator.notice(mutations);
+      jobs.wake('generateValues');
+      jobs.wake('relayOutbox');
+      // Wake this job only for task changes, because each round ends with a heartbeat that is synced to disk.
+      if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.wake('publishTaskStates');
+      jobs.wake('streamChanges');
+    },
+  });
+  const memberships = createMembershipRepair(estate, events.membershipsSettled);
+  const generator = createGenerator(store, { estate, kms, auditor });
+  const identities = createTaskIdentities({ store, kms, taskStates, events });
+  const parts = { estate, schemas, references, lifecycle, changes, generator, identities };
+  jobs.add(estateJobs({ ...base, ...parts, store: jobStore, relay, taskStates, memberships }));
+  return parts;
+}
+
+async function checkOutbox(store: EstateStore, outboxMaxAgeMs: number): Promise<void> {
+    const [oldest] = await store.readOutbox(1);
+    const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
+    if (ageMs > outboxMaxAgeMs)
+      throw new Error(`an event has been waiting for ${Math.round(ageMs / 1000)} s`);
+}

@@ -1,0 +1,34 @@
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { createSchemas } from '../schemas/schemas.ts';
+import { createRoom, type Room } from '../service-events/room.ts';
+import { createSubscriptions } from '../subscriptions/exchange.ts';
+import { eventJobs } from '../jobs.ts';
+import type { Base } from './base.ts';
+
+export type EventsFeature = ReturnType<typeof addEvents>;
+
+/** Adds the events that services publish, and the delivery of events to subscribers. */
+export function addEvents(base: Base) {
+  const { stack, config, jobStore, bus, jobs } = base;
+  // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
+  const eventSchemas = stack.use(createSchemas());
+  const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
+  const room: Room = createRoom({
+    bus,
+    readInboxes: (ends) => subscriptions.readReaders(ends),
+    wake: () => jobs.wake('makeRoom'),
+    requestBudgetMs: config.requestBudgetMs,
+  });
+  const parts = { room, eventSchemas, eventRates };
+  const subscriptions = stack.use(createSubscriptions(config, { ...base, ...parts }));
+  const wakeDelivery = (): void => jobs.wake('deliverEvents');
+  jobs.add(eventJobs({ ...base, room, store: jobStore, subscriptions, wakeDelivery }));
+  return {
+    ...parts,
+    subscriptions,
+    async stop(): Promise<void> {
+    const stopping = [jobs.stop('connectExchange'), jobs.stop('deliverEvents')];
+    await Promise.all([...stopping, subscriptions[Symbol.asyncDispose]()]);
+    },
+  };
+}

@@ -1,0 +1,20 @@
+import { startJobs } from '@colonnade/service-kit/jobs';
+import { type JobName } from '../jobs.ts';
+import type { Metrics } from '@colonnade/service-kit';
+import type { Job, RunningJob } from '@colonnade/service-kit/jobs';
+
+/** Collects the jobs of all features, so that they start and stop together. A job that the role lacks is ignored. */
+export function createJobList(metrics: Metrics) {
+  const table: Partial<Record<JobName, Job>> = {};
+  let running: Partial<Record<JobName, RunningJob>> = {};
+  return {
+    add: (jobs: typeof table): void => void Object.assign(table, jobs),
+    wake: (name: JobName): void => running[name]?.wake(),
+    stop: async (name: JobName): Promise<void> => await running[name]?.stop(),
+    start(): AsyncDisposable {
+      const started = startJobs(table as Required<typeof table>, metrics);
+      running = started;
+      return started;
+    },
+  };
+}

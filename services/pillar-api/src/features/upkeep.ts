@@ -1,0 +1,33 @@
+import { removeEnded } from '../approvals/upkeep.ts';
+import { createRetention } from '../estate/retention.ts';
+import { leasesOf, upkeepJobs } from '../jobs.ts';
+import { createRewrap } from '../secrets/rewrap/worker.ts';
+import type { Base } from './base.ts';
+import type { EstateFeature } from './estate.ts';
+
+/** Adds the jobs that trim the history, rewrap secrets and remove expired records. */
+export function addUpkeep(base: Base, { estate }: EstateFeature) {
+  const { config, store, jobStore, kms, auditor, events, jobs } = base;
+  const retention = createRetention(
+    {
+      keepVersions: config.historyKeepVersions,
+      keepDays: config.historyKeepDays,
+      runMs: config.historyRunMs,
+    },
+    {
+      store,
+      auditor,
+      events,
+      lease: leasesOf(store, config).retention,
+      // Only log a failure, because MongoDB's role may predate the right to remove proposals.
+      removeProposals: (beforeMs, signal): Promise<void> =>
+        removeEnded(estate, beforeMs, signal).catch((error) => events.jobFailed('trimHistory', error)),
+    },
+  );
+  const rewrap = createRewrap(
+    { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
+    { store, kms, auditor, events, wake: (): void => jobs.wake('rewrapValues') },
+  );
+  jobs.add(upkeepJobs({ ...base, store: jobStore, estate, retention, rewrap }));
+  return { retention, rewrap };
+}
