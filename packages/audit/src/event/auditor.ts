@@ -68,6 +68,8 @@ export type RequestSpan = AuditSpan & {
 
 export type AuditRecorder = {
   begin(request: AuditRequest): RequestSpan;
+  /** Whether the policy wants no record of this publish of events, provided that it succeeds. */
+  dropsPublish(request: AuditRequest): boolean;
   /** @throws ColonnadeError `bus_unavailable` */
   publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void>;
 };
@@ -157,6 +159,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   const ways = { beginnings, answers, sentIn, batcher, untilStored, watch };
   return {
     begin: (request) => createSpan(withTraceId(request), decide(policy, request), ways),
+    dropsPublish: (request) =>
+      policy.evaluate({ ...attributesOf(request), subresource: 'publish' }).dropsPublishes === true,
     publishBatch,
   };
 }

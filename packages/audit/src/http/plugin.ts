@@ -29,6 +29,8 @@ export type RouteAudit = {
    * response waits for the final record.
    */
   floor?: boolean;
+  /** A rule for `events/publish` can drop the records of a successful request, despite the floor. */
+  isPublish?: boolean;
   /**
    * The response stays open. ResponseStarted is recorded when it begins, and ResponseComplete when the connection
    * closes.
@@ -39,6 +41,8 @@ export type RouteAudit = {
 type RequestState = {
   auditID: string;
   record: RequestRecord | undefined;
+  /** Set for a request that is recorded only if it fails. */
+  dropped?: Described;
   /** Whether the error handler failed too. */
   panicked: boolean;
   /** The outcome to record when a streaming response ends. */
@@ -112,6 +116,11 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
     const state = stateOf(request);
     if (state.record !== undefined) return;
     const described = await locate(options, request);
+    const isPublish = request.routeOptions.config.audit?.isPublish === true;
+    if (isPublish && options.auditor.dropsPublish(auditRequest(options, request, described, true))) {
+      state.dropped = described;
+      return;
+    }
     state.record = begin(request, described, false);
     finishOnClose(state, state.record, reply);
     await state.record.received();
@@ -128,11 +137,11 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
         const state = stateOf(request);
         reply.header('audit-id', state.auditID);
         if (state.record === undefined) {
-          if (options.isUnrecorded?.(request, reply) === true) return payload;
+          if (isUnrecorded(options, request, reply)) return payload;
           // Locate the object on a 403, so that a search by name shows who was denied. A caller without a token
           // triggers no lookup.
           const described = reply.statusCode === 403 ? await locate(options, request) : describe(request);
-          state.record = begin(request, described, isDenied(reply));
+          state.record = begin(request, state.dropped ?? described, isDenied(reply));
         }
         const answer = await end(options, state.record, request, reply, payload);
         if (state.changed.length === 0) return answer;
@@ -191,6 +200,11 @@ function auditRequest(
     ...(objectRef === undefined ? {} : { objectRef }),
     ...(userAgent === undefined ? {} : { userAgent }),
   };
+}
+
+function isUnrecorded(options: AuditPluginOptions, request: FastifyRequest, reply: FastifyReply): boolean {
+  if (stateOf(request).dropped !== undefined && reply.statusCode < 400) return true;
+  return options.isUnrecorded?.(request, reply) === true;
 }
 
 function isDenied(reply: FastifyReply): boolean {

@@ -1,6 +1,8 @@
 import { AUDIT_STAGES } from '@colonnade/contracts';
 import type { AuditAttributes, AuditDecision, AuditPolicy, GroupResources, PolicyRule } from './types.ts';
 
+const PUBLISHES = 'events/publish';
+
 /** A bit set in which bit n represents rule n. */
 type Row = Int32Array;
 /**
@@ -122,7 +124,21 @@ export function compilePolicy(policy: AuditPolicy): PolicyEvaluator {
   const decisions = policy.rules.map((rule) => decisionOf(policy, rule));
   const otherwise = decisionOf(policy, undefined);
   const findRule = compileRuleFinder(policy.rules);
-  return { evaluate: (attributes) => decisions[findRule(attributes)] ?? otherwise };
+  return {
+    evaluate(attributes) {
+      const rule = findRule(attributes);
+      const decision = decisions[rule] ?? otherwise;
+      if (!decision.dropsPublishes || combined(attributes) !== PUBLISHES) return decision;
+      // A publish also matches `events`, and the earlier of the two rules wins.
+      const plain = findRule({ ...attributes, subresource: '' });
+      return decisions[Math.min(rule, plain)] ?? decision;
+    },
+  };
+}
+
+/** Wildcards don't count, so that nobody drops these records without meaning to. */
+function dropsPublishes({ level, resources }: PolicyRule): boolean {
+  return level === 'None' && resources.some((entry) => entry.resources.includes(PUBLISHES));
 }
 
 function decisionOf(policy: AuditPolicy, rule: PolicyRule | undefined): AuditDecision {
@@ -131,6 +147,7 @@ function decisionOf(policy: AuditPolicy, rule: PolicyRule | undefined): AuditDec
     level: rule?.level ?? 'None',
     omitStages: Object.freeze(AUDIT_STAGES.filter((stage) => omitted.has(stage))),
     omitManagedFields: rule?.omitManagedFields ?? policy.omitManagedFields,
+    ...(rule && dropsPublishes(rule) && { dropsPublishes: true as const }),
   });
 }
 

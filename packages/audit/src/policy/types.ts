@@ -48,6 +48,8 @@ export type AuditDecision = {
   level: AuditLevel;
   omitStages: readonly AuditStage[];
   omitManagedFields: boolean;
+  /** Set if the rule drops successful publishes, which are otherwise always recorded. */
+  dropsPublishes?: true;
 };
 
 /** Whether `level` records at least as much as `least`. */
