@@ -29,12 +29,14 @@ const usage = `node lib/provision.cjs COMMAND
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
                        NATS_CERT_FILE and NATS_KEY_FILE (if NATS requires a client certificate),
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
+                       SERVICE_EVENTS_MAX_MIB (new: 2048, or a quarter of EVENTS_MAX_MIB if you set that),
                        SHARED_FILES_MAX_MIB (adds the stream for files shared between minions; can only grow),
                        AUDIT_WEBHOOK (true if audit-sink has a webhook; new: false),
                        KMS_STATE (stream: adds the streams for the state of crypto-kms)
                        Settings that you leave out keep their values. Removing anything requires an option:
     --replicas N         keeps fewer replicas of each stream
     --events-max-mib N   shrinks EVENTS
+    --service-events-max-mib N   shrinks EVENTS_EXTERNAL
     --audit-max-mib N    shrinks AUDIT
     --drop-webhook       removes the webhook's consumer; its undelivered records are logged as a gap
     --dry-run            prints the changes without making them
@@ -68,6 +70,7 @@ function readArguments() {
         'drop-webhook': { type: 'boolean' },
         replicas: { type: 'string' },
         'events-max-mib': { type: 'string' },
+        'service-events-max-mib': { type: 'string' },
         'audit-max-mib': { type: 'string' },
       },
       allowPositionals: true,
@@ -87,6 +90,7 @@ const MIB = 1024 * 1024;
 const REMOVING = {
   replicas: { env: 'NATS_REPLICAS', option: 'replicas' },
   maxEventsBytes: { env: 'EVENTS_MAX_MIB', option: 'events-max-mib' },
+  maxServiceEventsBytes: { env: 'SERVICE_EVENTS_MAX_MIB', option: 'service-events-max-mib' },
   maxAuditBytes: { env: 'AUDIT_MAX_MIB', option: 'audit-max-mib' },
   auditWebhook: { env: 'AUDIT_WEBHOOK', option: 'drop-webhook' },
 } as const;
@@ -99,6 +103,9 @@ async function makeStreams(): Promise<void> {
     certFile: optionalSetting('NATS_CERT_FILE', filePath, { help: 'client certificate' }),
     keyFile: optionalSetting('NATS_KEY_FILE', filePath, { help: 'key of the client certificate' }),
     eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of EVENTS' }),
+    serviceEventsMib: optionalSetting('SERVICE_EVENTS_MAX_MIB', wholeNumber({ min: 1 }), {
+      help: 'size limit of EVENTS_EXTERNAL',
+    }),
     auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of AUDIT' }),
     filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), {
       help: 'size limit for shared files',
@@ -124,6 +131,8 @@ async function makeStreams(): Promise<void> {
   });
   const plan = await bus.planStreams({
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
+    maxServiceEventsBytes: config.serviceEventsMib && config.serviceEventsMib * MIB,
+    hasDefaultEventSizes: (config.eventsMib ?? config.serviceEventsMib) === undefined,
     maxAuditBytes: config.auditMib && config.auditMib * MIB,
     maxSharedFilesBytes: config.filesMib && config.filesMib * MIB,
     auditWebhook: config.webhook,

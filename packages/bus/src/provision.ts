@@ -4,11 +4,14 @@ import {
   auditCopyConsumer,
   CONSUMERS,
   type ConsumerDefinition,
+  EVENTS_STREAM,
   POSSIBLE_STREAMS,
   quantity,
+  SERVICE_EVENTS_STREAM,
 } from '@colonnade/contracts';
 import {
   type ConsumerInfo,
+  JetStreamApiError,
   type JetStreamManager,
   jetstreamManager,
   RetentionPolicy,
@@ -79,7 +82,7 @@ export async function planStreams(
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const { present, foreign } = await readStreams(manager).catch(explainNoAccess);
   const streams = wantedStreams(settings, present, supportsBatches(connection));
-  const steps = streams.map((wanted) => stepForStream(wanted, present));
+  const steps = streams.map((wanted) => stepForStream(wanted, present, settings));
   const consumers: ConsumerDefinition[] = [];
   const newConsumers: ConsumerDefinition[] = [];
   for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
@@ -96,6 +99,7 @@ export async function planStreams(
     steps.push(REMOVE_AUDIT_COPY);
   steps.push(stepForInterest(present.get(AUDIT_STREAM)));
   const changes = steps.flatMap((step) => step.changes);
+  const isNew = !present.has(EVENTS_STREAM) && !present.has(SERVICE_EVENTS_STREAM);
   const demand = { streams, consumers, present, newConsumers, foreign };
   if (changes.length > 0) await checkForProvisioning(connection, demand, logger);
   return {
@@ -105,8 +109,24 @@ export async function planStreams(
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
           explainNoAccess(explainLimit(cause, demand)),
         );
+      if (settings.hasDefaultEventSizes && isNew) await enlargeServiceEvents(manager, logger);
     },
   };
+}
+
+/** This comes last and may be refused, so that an account with just enough space for the streams is still usable. */
+async function enlargeServiceEvents(manager: JetStreamManager, logger: BusLogger): Promise<void> {
+  try {
+    await retryWhileLeaderless(() =>
+      manager.streams.update(SERVICE_EVENTS_STREAM, { max_bytes: 2 * 1024 ** 3 }),
+    );
+  } catch (thrown) {
+    if (!(thrown instanceof JetStreamApiError)) throw thrown;
+    logger.warn(
+      { why: thrown.message },
+      `NATS refused 2048 MiB for ${SERVICE_EVENTS_STREAM}, so it has a quarter of the size of ${EVENTS_STREAM}. To choose its size, set SERVICE_EVENTS_MAX_MIB`,
+    );
+  }
 }
 
 async function readStreams(
@@ -127,7 +147,7 @@ function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefiniti
     .catch(explainNoAccess);
 }
 
-function stepForStream(wanted: WantedStream, present: PresentStreams): Step {
+function stepForStream(wanted: WantedStream, present: PresentStreams, settings: StreamSettings): Step {
   const { name } = wanted;
   const there = present.get(name);
   if (there === undefined) {
@@ -140,6 +160,8 @@ function stepForStream(wanted: WantedStream, present: PresentStreams): Step {
     if (!isLess) return { text };
     if (field === 'num_replicas') return { text, removedBy: 'replicas' };
     if (field !== 'max_bytes') return { text };
+    if (name === SERVICE_EVENTS_STREAM && settings.maxServiceEventsBytes !== undefined)
+      return { text, removedBy: 'maxServiceEventsBytes' };
     return { text, removedBy: name.startsWith(AUDIT_STREAM) ? 'maxAuditBytes' : 'maxEventsBytes' };
   });
   return { changes, run: (manager) => manager.streams.update(name, wanted) };

@@ -87,13 +87,18 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     ),
   );
   // A proxy keeps using its own pillar-api until the others are ready.
-  const lateProxies = surplus.flatMap(({ part, host }): Instance[] =>
-    part === 'pillar-api' ? [{ part: 'proxy', host }] : [],
+  const lateProxies = surplus.flatMap(({ part, host, copy }): Instance[] =>
+    part === 'pillar-api' && copy === undefined ? [{ part: 'proxy', host }] : [],
   );
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
   await startServers(site, rollout, lateProxies);
-  await startServices(site, rollout);
+  // A new process for events can be probed only once its proxy knows it.
+  const lateEvents = instancesOf(site, ['pillar-api']).filter((one) =>
+    lateProxies.some(({ host }) => host === one.host),
+  );
+  await startServices(site, rollout, lateEvents);
   await rollOut(site, lateProxies, rollout);
+  await rollOut(site, lateEvents, rollout);
   await stopSurplus(
     site,
     surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
@@ -153,9 +158,7 @@ export async function startServers(
   rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
-  const servers = instancesOf(site, [...SERVERS, 'proxy']).filter(
-    (one) => !postponed.some((other) => isSameInstance(one, other)),
-  );
+  const servers = without(instancesOf(site, [...SERVERS, 'proxy']), postponed);
   await rollOut(site, servers, rollout, async () => {
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
     await admitSpare(site, rollout.installed);
@@ -166,9 +169,13 @@ export async function startServers(
 }
 
 /** The second half of `apply`: streams and services. */
-export async function startServices(site: Installation, rollout: Rollout): Promise<void> {
+export async function startServices(
+  site: Installation,
+  rollout: Rollout,
+  postponed: readonly Instance[] = [],
+): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
-  await rollOut(site, instancesOf(site, SERVICES), rollout);
+  await rollOut(site, without(instancesOf(site, SERVICES), postponed), rollout);
   // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
@@ -179,6 +186,9 @@ export async function startServices(site: Installation, rollout: Rollout): Promi
   });
   writeOperatorFiles(site);
 }
+
+const without = (all: readonly Instance[], others: readonly Instance[]): Instance[] =>
+  all.filter((one) => !others.some((other) => isSameInstance(one, other)));
 
 async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
   for (const instance of surplus) {

@@ -6,7 +6,7 @@ import { mastersIn } from './config/redis.ts';
 import { CLIENT_SECRET, DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
-import { hostsOf, type Installation, isRetiring } from './installation.ts';
+import { type Installation, isRetiring, partsOn } from './installation.ts';
 import { findKeyId, hasRootKey, isOfRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Each list contains the names of files in `secrets`. */
@@ -24,7 +24,7 @@ const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthorit
 /** The credentials held by the processes that are still in colonnade.yaml. */
 export function heldCredentials(site: Installation, installed: readonly Installed[]): Credential[] {
   return installed
-    .filter(({ part, host }) => hostsOf(site, part).includes(host))
+    .filter(({ part, host }) => partsOn(site, host).includes(part))
     .flatMap((one) => credentialsIn(one, one.files))
     .filter(({ name }) => site.description.exchange || name !== 'exchange-key')
     .filter(({ name }) => name !== (isRetiring(site) ? 'admin-token' : DOCTOR_KEY));

@@ -7,7 +7,7 @@ import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
 import { findUrlError } from './mongodb-url.ts';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
-import { findPlacementError, zInstances } from './placement.ts';
+import { findPlacementError, PLACED, zInstances } from './placement.ts';
 import { messageOf } from './text.ts';
 
 const EXAMPLE = '{hosts: [a.example, b.example, c.example]}';
@@ -101,7 +101,8 @@ const zFields = z.strictObject({
   streams: z
     .strictObject({
       audit_mib: zMib.default(4096),
-      events_mib: zMib.default(1024),
+      events_mib: zMib.optional(),
+      service_events_mib: zMib.optional(),
       hook_history_mib: zMib.default(512),
       shared_files_mib: zMib.optional(),
       volume_gib: z.coerce.number().int().min(1).optional(),
@@ -158,9 +159,8 @@ const zDescription = zFields
     'ports: only "api" can be below 1024, and not with "image"',
   )
   .superRefine(({ instances = {}, hosts, ports }, context) => {
-    for (const service of SERVICES) {
-      const placement = instances[service];
-      const message = placement && findPlacementError(service, placement, hosts, portsOf(ports));
+    for (const service of PLACED) {
+      const message = findPlacementError(service, instances, hosts, portsOf(ports));
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })

@@ -1,7 +1,18 @@
 import path from 'node:path';
 import { type Description, readDescription } from './description.ts';
-import { isService, PARTS, type Part, type Ports, PROGRAMS, portsOf, STATE_ROOT } from './parts.ts';
-import { mergerPortOf, spread } from './placement.ts';
+import {
+  EVENTS,
+  isService,
+  PARTS,
+  type Part,
+  type Ports,
+  PROGRAMS,
+  partOf,
+  portsOf,
+  STATE_ROOT,
+  type Workload,
+} from './parts.ts';
+import { extraPortOf, spread } from './placement.ts';
 import { openSecrets, type Secrets } from './secrets.ts';
 import type { Pin } from './shipped/pins.ts';
 
@@ -68,14 +79,17 @@ export type Instance = {
   part: Part;
   host: string;
   /**
-   * The number of an extra merger on its host, starting at 2. Extra mergers share the first one's account and files.
+   * The number of an extra process on its host: from 2 for mergers, and from 1 for pillar-api's processes for events.
+   * All processes of a part share its account and files.
    */
   copy?: number;
 };
 
 /** The name of a process on its host, as in its unit or container. */
 export const nameOf = ({ part, copy }: Omit<Instance, 'host'>): string =>
-  copy === undefined ? part : `${part}-${copy}`;
+  copy === undefined ? part : `${extraNameOf(part)}-${copy}`;
+
+export const extraNameOf = (part: Part): Workload => (part === 'pillar-api' ? EVENTS : part);
 
 export const isSameInstance = (a: Instance, b: Instance): boolean =>
   a.host === b.host && nameOf(a) === nameOf(b);
@@ -129,22 +143,46 @@ function placementOf({ description, hosts, isCluster }: Installation, part: Part
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
 
-/** The distinct hosts that run a part. */
+function placeEvents({ description: { kubernetes, instances }, hosts }: Installation): readonly string[] {
+  return kubernetes ? [`${EVENTS}.${kubernetes}.svc`] : spread(instances?.events ?? [], hosts);
+}
+
+/** The distinct hosts that run a part, not counting the processes for events. */
 export const hostsOf = (site: Installation, part: Part): readonly string[] => [
   ...new Set(placementOf(site, part)),
 ];
 
 /** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
-export const minimumOf = (site: Installation, part: Part): number =>
-  isStateless(part)
-    ? Number((isService(part) && site.description.instances?.[part]) || 2)
-    : hostsOf(site, part).length;
+export function minimumOf(site: Installation, workload: Workload): number {
+  const { instances = {} } = site.description;
+  if (workload === EVENTS) return Number(instances.events);
+  return isStateless(workload)
+    ? Number((isService(workload) && instances[workload]) || 2)
+    : hostsOf(site, workload).length;
+}
+
+export const separatesEvents = ({ description }: Installation): boolean =>
+  description.instances?.events !== undefined;
+
+/** Adds the workload for events, if there is one, after pillar-api. */
+export const workloadsOf = <Name extends string>(
+  site: Installation,
+  names: readonly Name[],
+): (Name | typeof EVENTS)[] =>
+  names.flatMap((name) => (name === 'pillar-api' && separatesEvents(site) ? [name, EVENTS] : [name]));
 
 /** The host name or IP address in `url`, in the form that certificates use. */
 export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
 
-export const portOf = ({ ports }: Installation, { part, copy }: Instance): number =>
-  copy === undefined ? ports[part] : mergerPortOf(ports, copy);
+export const portOf = ({ ports, description }: Installation, { part, copy }: Instance): number =>
+  copy === undefined || description.kubernetes ? ports[part] : extraPortOf(ports, part, copy);
+
+/** The settings that distinguish an extra process on a host from the others that share its files. */
+export function ownVariablesOf(site: Installation, instance: Instance): Record<string, string> {
+  if (instance.copy === undefined) return {};
+  const port = String(portOf(site, instance));
+  return instance.part === 'pillar-api' ? { API_ROLE: 'events', HTTP_PORT: port } : { OPS_PORT: port };
+}
 
 /** `host:port` of each process of a part. */
 export const addressesOf = (site: Installation, part: Part): string[] =>
@@ -152,10 +190,10 @@ export const addressesOf = (site: Installation, part: Part): string[] =>
 
 /** Lists every process of the given parts, in order. */
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
-  parts.flatMap((part) =>
-    placementOf(site, part).map((host, index, all) => {
+  workloadsOf(site, parts).flatMap((workload) =>
+    (workload === EVENTS ? placeEvents(site) : placementOf(site, workload)).map((host, index, all) => {
       const copy = all.slice(0, index + 1).filter((other) => other === host).length;
-      return { part, host, ...(copy > 1 && { copy }) };
+      return { part: partOf(workload), host, ...((copy > 1 || workload === EVENTS) && { copy }) };
     }),
   );
 
@@ -164,7 +202,7 @@ export const reachable = <T extends string | { host: string }>(site: Installatio
   all.filter((one) => !site.missing.has(typeof one === 'string' ? one : one.host));
 
 export const partsOn = (site: Installation, host: string): Part[] =>
-  PARTS.filter((part) => hostsOf(site, part).includes(host));
+  PARTS.filter((part) => instancesOf(site, [part]).some((one) => one.host === host));
 
 /**
  * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers

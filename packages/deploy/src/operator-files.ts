@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { natsUrl } from './config/nats.ts';
-import { addressesOf, hostsOf, type Installation, isRetiring } from './installation.ts';
+import { addressesOf, hostsOf, type Installation, instancesOf, isRetiring, nameOf } from './installation.ts';
 import { SERVICES } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 import { quote, toYaml } from './text.ts';
@@ -51,8 +51,18 @@ export function scrapeFile(site: Installation): string {
         tls_config: { ca_file: 'colonnade-ca.crt' },
         authorization: { credentials_file: 'colonnade-token' },
       }),
-      static_configs: [{ targets }],
+      static_configs: [{ targets }, ...(isApi ? listEventTargets(site) : [])],
     };
   });
   return `${HEAD} docs/operate/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
+}
+
+/** These processes share their proxy's address, so a parameter selects one, and each needs its own `instance`. */
+function listEventTargets(site: Installation): object[] {
+  return instancesOf(site, ['pillar-api'])
+    .filter(({ copy }) => copy !== undefined)
+    .map((one) => ({
+      targets: [`${one.host}:${site.ports.proxy}`],
+      labels: { __param_events: String(one.copy), instance: `${one.host}/${nameOf(one)}` },
+    }));
 }

@@ -9,6 +9,12 @@ export type Service = (typeof SERVICES)[number];
 export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
 
+/** The processes of pillar-api that only handle events. They share the account and files of the others. */
+export const EVENTS = 'pillar-api-events';
+/** The name of a Deployment or StatefulSet. */
+export type Workload = Part | typeof EVENTS;
+export const partOf = (workload: Workload): Part => (workload === EVENTS ? 'pillar-api' : workload);
+
 export const DEFAULT_PORTS = {
   nats: 4222,
   natsRoutes: 6222,

@@ -14,9 +14,11 @@ import { wantedOf } from '../src/hosts/install.ts';
 import type { Installed } from '../src/hosts/installed.ts';
 import { reachableUrlOf } from '../src/hosts/missing.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
-import { type Installation, instancesOf, openInstallation } from '../src/installation.ts';
+import { type Installation, instancesOf, nameOf, openInstallation, partsOn } from '../src/installation.ts';
+import { scrapeFile } from '../src/operator-files.ts';
 import type { Service } from '../src/parts.ts';
 import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
+import { manifestsOf } from '../src/runtimes/kubernetes.ts';
 import { digest, type Files } from '../src/text.ts';
 
 const skip = skipWithoutPrograms('openssl');
@@ -148,4 +150,45 @@ test('a Sentinel keeps running if only its permissions changed', { skip }, async
   assert.notEqual(fewerRights['users.acl'], files['users.acl']);
   assert.equal(reloadsAfter(fewerRights), true);
   assert.equal(reloadsAfter({ ...fewerRights, 'sentinel.conf': 'older' }), false);
+});
+
+test('events get their own processes on any host, which share the files of pillar-api', {
+  skip,
+}, async (t) => {
+  const site = await siteOf(
+    t,
+    `${THREE}ports: {pillar-api: 9000}\ninstances: {pillar-api: [a], events: [a, b, b]}`,
+  );
+  const all = instancesOf(site, ['pillar-api']);
+  assert.deepEqual(
+    all.map((one) => `${one.host} ${nameOf(one)}`),
+    ['a pillar-api', 'a pillar-api-events-1', 'b pillar-api-events-1', 'b pillar-api-events-2'],
+  );
+  assert.ok(partsOn(site, 'b').includes('pillar-api'));
+  const { files, units } = wantedOf(site, all[3] ?? assert.fail(), { folder: '/opt' });
+  assert.match(Object.values(units).join(), /Environment=API_ROLE=events\nEnvironment=HTTP_PORT=9200\n/u);
+  assert.match(String(files.start), /\{HTTP_PORT:-9000\}.*\{API_ROLE:-api\}/su);
+  assert.match(scrapeFile(site), /__param_events: "2"\s+instance: "?b\/pillar-api-events-2/u);
+  await assert.rejects(
+    siteOf(t, `${THREE}ports: {redis: 8180}\ninstances: {events: 1}`),
+    /instances.events: pillar-api-events-1 would use port 8180, which belongs to redis/u,
+  );
+});
+
+test('in Kubernetes, events get a Deployment that reaches the servers and that a backup can pause', {
+  skip,
+}, async (t) => {
+  const site = await siteOf(
+    t,
+    '{kubernetes: c, image: i, url: "https://c.example", exchange: true, instances: {events: 3}}',
+  );
+  const all = manifestsOf(site).flatMap(([, group]) => group);
+  const textOf = (kind: string, name = 'pillar-api-events') =>
+    JSON.stringify(all.find((one) => one.kind === kind && one.metadata.name === name));
+  assert.match(textOf('Deployment'), /"API_ROLE","value":"events".*"secretName":"pillar-api"/u);
+  assert.match(textOf('HorizontalPodAutoscaler'), /"minReplicas":3/u);
+  for (const server of ['nats', 'exchange', 'mongodb'])
+    assert.match(textOf('NetworkPolicy', server), /pillar-api-events/u);
+  assert.match(textOf('Role', 'backup'), /pillar-api-events/u);
+  assert.match(textOf('StatefulSet', 'nats'), /"storage":"20Gi"/u);
 });

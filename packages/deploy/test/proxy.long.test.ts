@@ -12,8 +12,9 @@ import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { proxyFiles } from '../src/config/proxy.ts';
-import { openInstallation } from '../src/installation.ts';
+import { type Installation, openInstallation } from '../src/installation.ts';
 import { configDir } from '../src/parts.ts';
+import { probeService } from '../src/servers/http.ts';
 
 const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
 
@@ -22,28 +23,59 @@ function createApi(name: string) {
   const health = createHealth();
   const alive = opsRoutes(health, createMetrics('pillar-api')).find((route) => route.path === '/healthz');
   const listener: http.RequestListener = async ({ url }, response) =>
-    response.end(url === '/healthz' ? (await alive?.answer())?.body : name);
+    response.end(url?.startsWith('/healthz') ? (await alive?.answer())?.body : name);
   return { listener, setFault: (fault?: string) => health.setFitness({ fault, standsDown: false }) };
+}
+
+async function openSite(
+  owned: AsyncDisposableStack,
+  signal: AbortSignal,
+  more: object = {},
+): Promise<Installation> {
+  const dir = owned.use(await tempDir('proxy')).path;
+  const file = path.join(dir, 'colonnade.yaml');
+  await writeFile(file, JSON.stringify({ hosts: HOSTS, ...more }));
+  const usual = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
+  const ports = { proxy: await freePort(), proxyPeers: await freePort(), 'pillar-api': await freePort() };
+  return { ...usual, ports: { ...usual.ports, ...ports } };
+}
+
+/**
+ * @param moves free ports to use instead of those of the local processes
+ * @returns the folder of its files
+ */
+async function startProxy(
+  owned: AsyncDisposableStack,
+  site: Installation,
+  host: string,
+  moves = new Map<number, number>(),
+): Promise<string> {
+  const dir = owned.use(await tempDir('proxy')).path;
+  for (const [name, content] of Object.entries(proxyFiles(site, host))) {
+    const moved = String(content)
+      .replaceAll(configDir('proxy'), dir)
+      .replaceAll(/(?<=127\.0\.0\.1:)\d+$/gmu, (port) => String(moves.get(Number(port)) ?? port))
+      // Since 3.3, HAProxy does this by default.
+      .replaceAll('default-server ', 'default-server sni req.hdr(host),field(1,:) ')
+      .replaceAll('bind :', `bind ${host}:`);
+    await writeFile(path.join(dir, name), moved);
+  }
+  const args = ['-db', '-f', path.join(dir, 'haproxy.cfg')];
+  const proxy = await startChild({ command: 'haproxy', args, logFile: path.join(dir, 'haproxy.log') });
+  owned.defer(async () => {
+    proxy.signal('SIGKILL');
+    await proxy.exited;
+  });
+  return dir;
 }
 
 test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains if there is none', {
   skip: skipWithoutProxy(),
 }, async (t) => {
   await using owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('proxy')).path;
-  const file = path.join(dir, 'colonnade.yaml');
-  await writeFile(file, JSON.stringify({ hosts: HOSTS }));
-  const usual = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
-  const ports = { proxy: await freePort(), proxyPeers: await freePort(), 'pillar-api': await freePort() };
-  const site = { ...usual, ports: { ...usual.ports, ...ports } };
-  for (const [name, content] of Object.entries(proxyFiles(site, HOSTS[0]))) {
-    const moved = String(content)
-      .replaceAll(configDir('proxy'), dir)
-      // Since 3.3, HAProxy does this by default.
-      .replaceAll('default-server ', 'default-server sni req.hdr(host),field(1,:) ')
-      .replaceAll('bind :', `bind ${HOSTS[0]}:`);
-    await writeFile(path.join(dir, name), moved);
-  }
+  const site = await openSite(owned, t.signal);
+  const { ports } = site;
+  const dir = await startProxy(owned, site, HOSTS[0]);
   const [local, peer] = [createApi('local'), createApi('peer')];
   const pem = await readFile(path.join(dir, 'tls.pem'));
   const apis = owned.use(new AsyncDisposableStack());
@@ -52,12 +84,6 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
     https.createServer({ key: pem, cert: pem }, peer.listener).listen(ports.proxyPeers, HOSTS[1]),
   ])
     apis.use(server);
-  const args = ['-db', '-f', path.join(dir, 'haproxy.cfg')];
-  const proxy = await startChild({ command: 'haproxy', args, logFile: path.join(dir, 'haproxy.log') });
-  owned.defer(async () => {
-    proxy.signal('SIGKILL');
-    await proxy.exited;
-  });
   const ca = await readFile(site.secrets.path('ca.crt'));
   const ask = async () => {
     const request = https.get(`https://${HOSTS[0]}:${ports.proxy}/`, {
@@ -86,4 +112,49 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
   assert.deepEqual([problem.code, problem.status], ['unavailable', 503]);
   assert.match(problem.detail, /backup/u);
   assert.match(problem.instance, /^urn:uuid:[\da-f-]{36}$/u);
+});
+
+test('events go to their own processes on any host, and to pillar-api if those are down', {
+  skip: skipWithoutProxy(),
+}, async (t) => {
+  await using owned = new AsyncDisposableStack();
+  const site = await openSite(owned, t.signal, { instances: { events: [HOSTS[1], HOSTS[1]] } });
+  const names = ['api', 'first', 'second'];
+  const apis = names.map(createApi);
+  const moves = new Map<number, number>();
+  const polls: http.ServerResponse[] = [];
+  for (const [index, { listener }] of apis.entries()) {
+    const port = await freePort();
+    moves.set(site.ports['pillar-api'] + 100 * index, port);
+    const server = http.createServer((request, response) =>
+      request.url === '/events/next' ? polls.push(response) : listener(request, response),
+    );
+    owned.use(server.listen(port, HOSTS[0]));
+  }
+  for (const host of HOSTS.slice(0, 2)) await startProxy(owned, site, host, moves);
+  const ca = await readFile(site.secrets.path('ca.crt'));
+  const send = (method: string, route: string, host: string = HOSTS[0]) =>
+    https.request(`https://${host}:${site.ports.proxy}${route}`, { method, ca, agent: false }).end();
+  const untilAnsweredBy = (name: string, ...request: Parameters<typeof send>) =>
+    waitFor(
+      `an answer from ${name}`,
+      async () => assert.equal(await text((await once(send(...request), 'response'))[0]), name) ?? true,
+      { everyMs: 250 },
+    );
+  const hangUp = async () => {
+    const request = send('POST', '/events/next').on('error', () => {});
+    const poll = await waitFor('the poll', () => polls.pop());
+    request.destroy();
+    await waitFor('the hang-up to be passed on', () => poll.destroyed);
+  };
+
+  await untilAnsweredBy('first', 'POST', '/events');
+  await untilAnsweredBy('second', 'POST', '/events/ack');
+  await untilAnsweredBy('api', 'GET', '/events');
+  await hangUp();
+  for (const api of apis.slice(1)) api.setFault('store: no answer');
+  await untilAnsweredBy('api', 'POST', '/events');
+  await untilAnsweredBy('second', 'GET', '/metrics?events=2', HOSTS[1]);
+  assert.equal(await probeService(site, { part: 'pillar-api', host: HOSTS[1], copy: 1 }), 'ready');
+  await hangUp();
 });

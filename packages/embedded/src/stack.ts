@@ -43,8 +43,9 @@ export type StackOptions = {
   auditWebhookFile?: string | undefined;
   /** The space for files shared between minions. Defaults to none. */
   maxSharedFilesBytes?: number;
-  /** The sizes of the EVENTS and AUDIT streams. A stream that is already larger keeps its size. */
+  /** The sizes of EVENTS, EVENTS_EXTERNAL and AUDIT. A stream that is already larger keeps its size. */
   eventsMib?: number | undefined;
+  serviceEventsMib?: number | undefined;
   auditMib?: number | undefined;
   /** Extra environment variables, either the same for all services or computed for each. */
   env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
@@ -92,6 +93,8 @@ export type Stack = AsyncDisposable & {
   rotator: ServiceProcess | undefined;
   /** Adds another merger to the group. */
   startMerger(): Promise<ServiceProcess>;
+  /** Starts another pillar-api, whose settings override those of the stack. */
+  startApi(settings?: ServiceEnv): Promise<ServiceProcess>;
 };
 
 /**
@@ -123,7 +126,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const [nats, redis, exchange] = await useAll(started, startingServers);
   await provisionWithRetries(nats, secrets, options);
 
-  const launch = async (name: LaunchedService['name'], env: Record<string, string>, index = 0) => {
+  const launch = async (
+    name: LaunchedService['name'],
+    env: Record<string, string>,
+    index = 0,
+    last: ServiceEnv = {},
+  ) => {
     const more =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     const service = await startService({
@@ -131,7 +139,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
       report,
       portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
       logFile: path.join(logs, index === 0 ? `${name}.log` : `${name}-${index}.log`),
-      env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more },
+      env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more, ...last },
     });
     return announce(name, service);
   };
@@ -161,8 +169,9 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();
-  // Mergers that start later must be stopped too, so they get their own disposal stack.
+  // Processes that start later must be stopped too, so they get their own disposal stack.
   const later = new AsyncDisposableStack();
+  let apis = 1;
   return {
     dir,
     storePath,
@@ -178,6 +187,11 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     api,
     mergers,
     rotator,
+    async startApi(settings) {
+      apis += 1;
+      const env = { ...apiEnv(storePath, secrets, 0), ...exchange?.apiEnv };
+      return later.use(await launch('pillar-api', env, apis, settings));
+    },
     async startMerger() {
       const merger = await launchMerger(mergers.length + 1);
       mergers.push(later.use(merger));
@@ -298,7 +312,13 @@ async function provisionWithRetries(
 async function provision(
   nats: NatsServer,
   secrets: InstallationSecrets,
-  { auditWebhookFile, maxSharedFilesBytes, eventsMib = 256, auditMib = 2048 }: Omit<StackOptions, 'report'>,
+  {
+    auditWebhookFile,
+    maxSharedFilesBytes,
+    eventsMib,
+    serviceEventsMib,
+    auditMib = 2048,
+  }: Omit<StackOptions, 'report'>,
 ): Promise<void> {
   const silent = { info: () => {}, warn: () => {}, error: () => {} };
   await using bus = await connectBus({
@@ -308,8 +328,17 @@ async function provision(
     name: 'provisioner',
     logger: silent,
   });
-  const settings = { maxSharedFilesBytes, replicas: 1, auditWebhook: auditWebhookFile !== undefined };
-  const sizes = { maxEventsBytes: eventsMib * MIB, maxAuditBytes: auditMib * MIB };
+  const settings = {
+    maxSharedFilesBytes,
+    replicas: 1,
+    auditWebhook: auditWebhookFile !== undefined,
+    hasDefaultEventSizes: (eventsMib ?? serviceEventsMib) === undefined,
+  };
+  const sizes = {
+    maxEventsBytes: (eventsMib ?? 256) * MIB,
+    maxServiceEventsBytes: serviceEventsMib && serviceEventsMib * MIB,
+    maxAuditBytes: auditMib * MIB,
+  };
   const { changes } = await bus.planStreams({ ...settings, ...sizes });
   const larger = Object.entries(sizes).filter(
     ([name]) => !changes.some(({ removedBy }) => removedBy === name),

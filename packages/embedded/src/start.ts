@@ -30,6 +30,7 @@ export type StartOptions = {
   httpPort: number;
   exchangePort: number | undefined;
   eventsMib: number | undefined;
+  serviceEventsMib: number | undefined;
   auditMib: number | undefined;
   /** An absolute path. */
   auditPolicy: string | undefined;
@@ -78,6 +79,7 @@ export async function start(options: StartOptions): Promise<void> {
       onExchangeFailed: options.exchangePort === undefined ? warnOfExchange : undefined,
       kubeconfigFile: options.kubeconfig,
       eventsMib: options.eventsMib,
+      serviceEventsMib: options.serviceEventsMib,
       auditMib: options.auditMib,
       maxSharedFilesBytes: 256 * 2 ** 20,
       auditPolicyFile: options.auditPolicy ?? (env.AUDIT_POLICY_FILE || undefined),

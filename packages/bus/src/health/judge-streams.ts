@@ -32,15 +32,14 @@ const HOUR_MS = 3_600_000;
 /** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
 const SHARE_OF_ONE = 0.79;
 const PROVISION = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
-const RAISE_EVENTS = adviseMoreSpace('events');
 
 /** The effect of each stream being full, and the remedy. Streams that are not listed drop their oldest messages. */
 const WHEN_FULL: Readonly<Record<string, string>> = {
   [AUDIT_STREAM]:
     'When it is full, changes and merges are refused. It keeps each record until every audit-sink has it, so check that all of them run, and look in their logs.',
   [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${adviseMoreSpace('audit')}`,
-  [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${RAISE_EVENTS}`,
-  [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${RAISE_EVENTS}`,
+  [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${adviseMoreSpace('events')}`,
+  [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${adviseMoreSpace('service_events')}`,
   [TASK_STATES_STREAM]:
     'When it is full, new tasks get no identity. Delete the tasks that you no longer need.',
   [KMS_STATE_STREAM]:

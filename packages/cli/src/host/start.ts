@@ -56,8 +56,9 @@ export const start = defineCommand({
       httpPort: countOf('port', options.port ?? '0', 0, 65_535),
       exchangePort:
         options.exchange === undefined ? undefined : countOf('exchange', options.exchange, 0, 65_535),
-      eventsMib: env.EVENTS_MAX_MIB ? countOf('EVENTS_MAX_MIB', env.EVENTS_MAX_MIB, 16, 99_999) : undefined,
-      auditMib: env.AUDIT_MAX_MIB ? countOf('AUDIT_MAX_MIB', env.AUDIT_MAX_MIB, 16, 99_999) : undefined,
+      eventsMib: sizeOf('EVENTS_MAX_MIB', env),
+      serviceEventsMib: sizeOf('SERVICE_EVENTS_MAX_MIB', env),
+      auditMib: sizeOf('AUDIT_MAX_MIB', env),
       auditPolicy: file('--audit-policy', options['audit-policy']),
       auditWebhook: file('--audit-webhook', options['audit-webhook']),
       kubeconfig: file('--kubeconfig', options.kubeconfig),
@@ -86,4 +87,9 @@ function file(name: string, given: string | undefined): string | undefined {
   if (given === undefined) return undefined;
   if (!existsSync(given)) throw usageError(`${name} ${given}: there is no such file`);
   return path.resolve(given);
+}
+
+function sizeOf(name: string, env: NodeJS.ProcessEnv): number | undefined {
+  const mib = env[name];
+  return mib ? countOf(name, mib, 16, 99_999) : undefined;
 }

@@ -427,7 +427,7 @@ export const RESTART_NATS =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
 
 /** Returns advice on enlarging a stream, for each kind of installation. */
-export function adviseMoreSpace(stream: 'events' | 'audit'): string {
+export function adviseMoreSpace(stream: 'events' | 'service_events' | 'audit'): string {
   const setting = `${stream.toUpperCase()}_MAX_MIB for "colonnade start" or "node lib/provision.cjs streams"`;
   return `For more space, raise ${setting}, or streams.${stream}_mib in colonnade.yaml.`;
 }

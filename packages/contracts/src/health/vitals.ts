@@ -39,6 +39,8 @@ export const zVitals = z.object({
   clock_ms: int().optional(),
   /** Sent by pillar-api and pillar-merger, since 0.5.0: the requests over HTTP, or from masters, since it started. */
   requests: zAmount.optional(),
+  /** Sent only by pillar-api, after 0.5.0: its API_ROLE. */
+  api_role: z.string().optional(),
   /** Sent only by audit-sink, since 0.5.0: the records that its webhook has accepted since the process started. */
   webhook_records: zAmount.optional(),
   /** The failing checks of a process that is not ready, and how long each has been failing. */

@@ -4,8 +4,8 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
-import { hostsOf, type Installation } from '../installation.ts';
-import { type Part, SERVERS, SERVICES } from '../parts.ts';
+import { hostsOf, type Installation, workloadsOf } from '../installation.ts';
+import { type Part, partOf, SERVERS, SERVICES, type Workload } from '../parts.ts';
 import { type Program, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
 import { retry } from '../retry.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
@@ -25,12 +25,13 @@ const STAGE = `${SCRATCH_DIR}/backup`;
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function reachCluster(site: Installation): Promise<Source> {
   await requireOwnCluster(site);
-  const replicas = new Map<Part, number>();
-  for (const part of PAUSED) replicas.set(part, (await replicasOf(site, part)) || hostsOf(site, part).length);
+  const replicas = new Map<Workload, number>();
+  for (const part of workloadsOf(site, PAUSED))
+    replicas.set(part, (await replicasOf(site, part)) || hostsOf(site, partOf(part)).length);
   const scales = [...replicas].map(([part, count]) => `${workloadOf(part)}=${count}`);
   const pod = await startPod(site, 'backup', serversPod(site, scales));
-  const paused = new Set<Part>();
-  const resume = async (part: Part) => {
+  const paused = new Set<Workload>();
+  const resume = async (part: Workload) => {
     const found = await replicasOf(withoutSignal(site), part);
     if (found === 0) await scale(withoutSignal(site), part, replicas.get(part) ?? 1);
     paused.delete(part);
@@ -41,12 +42,12 @@ export async function reachCluster(site: Installation): Promise<Source> {
     check: () => readOutput(pod.start(`node ${IN_POD} check`)),
     async pause(parts) {
       await using stopped = new AsyncDisposableStack();
-      for (const part of parts) {
+      for (const part of workloadsOf(site, parts)) {
         paused.add(part);
         stopped.defer(() => resume(part));
         await scale(site, part, 0);
       }
-      for (const part of parts) await untilStopped(site, part);
+      for (const part of workloadsOf(site, parts)) await untilStopped(site, part);
       return stopped.move();
     },
     saveServers: (dir) =>
@@ -164,24 +165,24 @@ export const recordTimestamp = (site: Installation, key: string, moment: string)
     `--patch=${JSON.stringify({ stringData: { [key]: moment } })}`,
   ]);
 
-const replicasOf = async (site: Installation, part: Part) =>
+const replicasOf = async (site: Installation, part: Workload) =>
   Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
 
 /** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
-const scale = (site: Installation, part: Part, count: number) =>
+const scale = (site: Installation, part: Workload, count: number) =>
   kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
 
-const untilStopped = (site: Installation, part: Part) =>
+const untilStopped = (site: Installation, part: Workload) =>
   retry(site, `${part} to stop`, async () => {
     const pods = await kubectl(site, ['get', 'pods', ...livePodsOf(part), '--output=name']);
     if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
   });
 
 async function untilReady(site: Installation, parts: readonly Part[]): Promise<void> {
-  for (const part of parts) {
+  for (const part of workloadsOf(site, parts)) {
     await retry(site, part, async () => {
       const { status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
-      const [ready, wanted] = [status.readyReplicas ?? 0, hostsOf(site, part).length];
+      const [ready, wanted] = [status.readyReplicas ?? 0, hostsOf(site, partOf(part)).length];
       if (ready < wanted)
         throw new Error(`${ready} of ${wanted} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
     });

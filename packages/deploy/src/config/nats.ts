@@ -9,6 +9,7 @@ import type { Files } from '../text.ts';
 
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
+export const DEFAULT_EVENTS_MIB = 1024;
 
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
 const BACKUP_RIGHTS = {
@@ -35,8 +36,15 @@ export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
 
 /** The disk space that the streams may use on each server. */
 export function natsSpaceMib({ description }: Installation): number {
-  const { audit_mib, events_mib, hook_history_mib, shared_files_mib = 0 } = description.streams;
-  return 2 * (audit_mib + events_mib) + hook_history_mib + shared_files_mib + SPARE_MIB;
+  const {
+    audit_mib,
+    events_mib = DEFAULT_EVENTS_MIB,
+    hook_history_mib,
+    shared_files_mib = 0,
+  } = description.streams;
+  // The default size of EVENTS_EXTERNAL fits in the spare space, so existing volumes need not grow for it.
+  const ofServices = Math.max(events_mib, description.streams.service_events_mib ?? 0);
+  return 2 * audit_mib + events_mib + ofServices + hook_history_mib + shared_files_mib + SPARE_MIB;
 }
 
 /** The files of one nats-server for Colonnade's services. */

@@ -4,6 +4,7 @@ import { certificate } from '../certificates.ts';
 import { hostsOf, type Installation, publicNameOf } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
+import { routeEvents } from './proxy-events.ts';
 
 const DIR = configDir('proxy');
 /**
@@ -42,15 +43,15 @@ export function proxyFiles(site: Installation, host: string): Files {
   const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
   const hasApi = hostsOf(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
+  const peerLine = (other: string, options: string): string => {
+    // Otherwise a name that does not resolve keeps the proxy from starting.
+    const lookUp = isIP(other) ? '' : ' init-addr libc,none';
+    return `  server ${other} ${other}:${site.ports.proxyPeers} ${options} tcp-ut ${SILENT_PEER} ${mutual} sni str(${PEER}) verifyhost ${PEER}${lookUp}\n`;
+  };
   // List all other hosts as peers, so that moving a pillar-api does not change the other proxies. A peer with no
   // pillar-api simply fails its health check.
-  const peers = site.hosts
-    .filter((other) => other !== host)
-    .map((other) => {
-      // Otherwise a name that does not resolve keeps the proxy from starting.
-      const lookUp = isIP(other) ? '' : ' init-addr libc,none';
-      return `  server ${other} ${other}:${site.ports.proxyPeers} backup tcp-ut ${SILENT_PEER} ${mutual} sni str(${PEER}) verifyhost ${PEER}${lookUp}\n`;
-    });
+  const peers = site.hosts.filter((other) => other !== host).map((other) => peerLine(other, 'backup'));
+  const events = routeEvents(site, host, peerLine);
   const balance = (checks: string) => `  option forwardfor
   option httpchk GET /healthz
   option redispatch 1
@@ -81,7 +82,7 @@ frontend clients
   bind :${site.ports.proxy} ${tls}
   http-error status 503 content-type ${PROBLEM_MEDIA_TYPE} lf-string '${NO_API}' hdr retry-after 5
   http-request set-header X-Forwarded-Proto https
-  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
+${events.clients}  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
   use_backend unfit if { nbsrv(api) eq 0 }
   default_backend api
 backend api
@@ -91,7 +92,7 @@ ${balance('inter 1s fall 2')}backend unfit
 ${balance('inter 10s downinter 1s fall 1')}listen peers
   bind :${site.ports.proxyPeers} ${mutual}
   retries 0
-${local}`,
+${events.peers}${local}${events.backends}`,
     start: `exec haproxy -db -f ${DIR}/haproxy.cfg\n`,
   };
 }

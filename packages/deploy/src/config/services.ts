@@ -2,7 +2,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { bundleOf } from '@colonnade/service-kit/programs';
 import { bridgeKeyFiles, bridgeKeySettings } from '../bridge-keys.ts';
 import { authority } from '../certificates.ts';
-import { addressesOf, hostsOf, type Installation, isRetiring, stateDir } from '../installation.ts';
+import {
+  addressesOf,
+  hostsOf,
+  type Installation,
+  isRetiring,
+  separatesEvents,
+  stateDir,
+} from '../installation.ts';
 import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
 import { type Files, quote } from '../text.ts';
@@ -20,7 +27,7 @@ const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a r
 [ -e "$KMS_STATE_DIR/stream-copy.json" ] || node ${bundleOf('kms-state')} new 2>&1 | grep -v 'Start crypto-kms\\|holds another state' || true
 `;
 
-const RESERVED = /^(?:(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
+const RESERVED = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
 
 /**
  * Builds a service's files: its settings, its secrets, and the operator's files from `files/SERVICE`.
@@ -47,7 +54,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
   if (taken)
     throw new ColonnadeError(
       'misconfigured',
-      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${taken.endsWith('_PORT') ? '. To change a port, use "ports"' : ''}`,
+      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${adviseInstead(taken)}`,
     );
   const defaults: Settings =
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
@@ -60,8 +67,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(service === 'pillar-merger' && bridgeKeyFiles(site.secrets)),
   };
   const lines = Object.entries(settings).map(([name, value]) => {
-    // Each extra merger's unit sets its own port.
-    if (name === 'OPS_PORT' && service === 'pillar-merger') return `export ${name}=\${${name}:-${value}}\n`;
+    if (isSetByExtras(site, service, name)) return `export ${name}=\${${name}:-${value}}\n`;
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name
       .replace(/_FILE$/u, '')
@@ -75,6 +81,17 @@ export function serviceFiles(site: Installation, service: Service, host: string,
   if (hooks) lines.push(hooks.script);
   if (service === 'crypto-kms' && isFirst) lines.push(FIRST_KEYS);
   return { ...files, start: `${lines.join('')}exec node ${bundleOf(service)}\n` };
+}
+
+function adviseInstead(setting: string): string {
+  if (setting === 'API_ROLE') return '. To give events their own processes, use "instances: {events: 2}"';
+  return setting.endsWith('_PORT') ? '. To change a port, use "ports"' : '';
+}
+
+/** Whether the unit or pod of an extra process overrides this setting. */
+function isSetByExtras(site: Installation, service: Service, setting: string): boolean {
+  if (service === 'pillar-merger') return setting === 'OPS_PORT';
+  return separatesEvents(site) && ['API_ROLE', 'HTTP_PORT'].includes(setting);
 }
 
 function ownSettings(site: Installation, service: Service, isFirst: boolean): Settings {
@@ -102,6 +119,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
       return {
         ...storeSettings(site, service),
         ...bridgeKeySettings(secrets, service),
+        ...(separatesEvents(site) && { API_ROLE: 'api' }),
         ...(site.description.exchange && exchangeSettings(site)),
         ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         ...bootstrapSettings(site),

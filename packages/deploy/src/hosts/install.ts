@@ -25,7 +25,7 @@ const RELOADABLE: Partial<Record<Part, readonly string[]>> = {
   sentinel: ['users.acl'],
 };
 
-/** These are shell patterns, so that they also match the extra mergers. */
+/** These are shell patterns, so that they also match the extra processes. */
 const STOP_ORDER = PARTS.toReversed()
   .map((part) => `${STARTED}/${part}*`)
   .join(' ');
@@ -149,14 +149,17 @@ ${trial.run}`;
 
 /** Stops a process permanently and deletes its secrets. Its data stays, except for crypto-kms's copy of the keys. */
 export async function uninstall(site: Installation, instance: Instance): Promise<void> {
-  const { part, host, copy } = instance;
+  const { part, host } = instance;
   const name = nameOf(instance);
   const doomed = [
     ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
-    ...(copy === undefined ? [configDir(part)] : []),
     `${STARTED}/${name}`,
   ];
-  await runOn(site, host, `${runtimeOf(site, host).remove(name)}\nrm -rf ${doomed.join(' ')}`);
+  // The part's files stay for as long as another of its processes uses them.
+  const script = `${runtimeOf(site, host).remove(name)}
+ls ${STARTED} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${configDir(part)}
+rm -rf ${doomed.join(' ')}`;
+  await runOn(site, host, script);
 }
 
 /** A script that permanently stops everything that is installed on a host, the servers last. */

@@ -1,5 +1,12 @@
 // Reads what `apply` has left on the hosts.
-import { type Installation, type Instance, instancesOf, isSameInstance, reachable } from '../installation.ts';
+import {
+  extraNameOf,
+  type Installation,
+  type Instance,
+  instancesOf,
+  isSameInstance,
+  reachable,
+} from '../installation.ts';
 import { CONFIG_ROOT, PARTS } from '../parts.ts';
 import type { Files } from '../text.ts';
 import { runOn } from './shell.ts';
@@ -19,7 +26,7 @@ export const findInstalled = (installed: readonly Installed[], instance: Instanc
   installed.find((one) => isSameInstance(one, instance));
 
 /**
- * Lists the installed processes that are no longer in colonnade.yaml. A host's extra mergers come before its first one.
+ * Lists the installed processes that are no longer in colonnade.yaml. A host's extra processes come before the first.
  */
 export function surplusOf(site: Installation, installed: readonly Installed[]): Installed[] {
   const wanted = instancesOf(site);
@@ -36,7 +43,10 @@ for file in */*; do [ ! -f "$file" ] || { printf '%s/' "$file"; base64 -w 0 "$fi
   }
   return PARTS.flatMap((part) =>
     Object.entries(folders.get('started') ?? {}).flatMap(([name, started]) => {
-      const [files, match] = [folders.get(part), new RegExp(`^${part}(?:-(\\d+))?$`, 'u').exec(name)];
+      const [files, match] = [
+        folders.get(part),
+        new RegExp(`^(?:${part}|${extraNameOf(part)}-(\\d+))$`, 'u').exec(name),
+      ];
       if (files === undefined || match === null) return [];
       return { part, host, ...(match[1] && { copy: Number(match[1]) }), files, started: started.trim() };
     }),

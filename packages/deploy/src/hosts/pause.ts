@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { SILENCE_S } from '../backup/manifest.ts';
-import { type Installation, type Instance, instancesOf, reachable } from '../installation.ts';
+import { type Installation, type Instance, instancesOf, nameOf, reachable } from '../installation.ts';
 import { CONFIG_ROOT, type Part } from '../parts.ts';
 import { runtimeOf } from './install.ts';
 import { startOn } from './shell.ts';
@@ -23,13 +23,14 @@ export async function pause(site: Installation, parts: readonly Part[]): Promise
   return paused.move();
 }
 
-async function pauseOne(site: Installation, { part, host }: Instance): Promise<AsyncDisposable> {
+async function pauseOne(site: Installation, instance: Instance): Promise<AsyncDisposable> {
+  const [name, host] = [nameOf(instance), instance.host];
   const runtime = runtimeOf(site, host);
-  const lock = `${CONFIG_ROOT}/${part}.paused`;
+  const lock = `${CONFIG_ROOT}/${name}.paused`;
   const script = `exec 9>${lock}
 flock -n 9 || { echo 'another backup is running' >&2; exit 1; }
-trap '' HUP PIPE; trap '${runtime.start(part)} >/dev/null 2>&1; rm -f ${lock}' EXIT
-${runtime.stop(part)} >&2; echo stopped
+trap '' HUP PIPE; trap '${runtime.start(name)} >/dev/null 2>&1; rm -f ${lock}' EXIT
+${runtime.stop(name)} >&2; echo stopped
 while timeout ${SILENCE_S} sh -c 'read -r beat'; do :; done`;
   const { input, output, ended } = startOn(site, host, script);
   let hasEnded = false;
@@ -42,7 +43,7 @@ while timeout ${SILENCE_S} sh -c 'read -r beat'; do :; done`;
   return {
     async [Symbol.asyncDispose]() {
       if (hasEnded)
-        throw new ColonnadeError('unavailable', `${host}: the connection broke, and ${part} started again`);
+        throw new ColonnadeError('unavailable', `${host}: the connection broke, and ${name} started again`);
       input.end();
       await over;
     },

@@ -6,8 +6,8 @@ import {
   imageOf,
   instancesOf,
   nameOf,
+  ownVariablesOf,
   partsOn,
-  portOf,
   stateDir,
   stopsByKill,
 } from '../installation.ts';
@@ -38,7 +38,7 @@ export function compose(site: Installation, host: string): Runtime {
   const service = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
     image: site.facts.get(host)?.keptImages?.[String(imageOf(site, part))] ?? imageOf(site, part),
     entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
-    ...(copy !== undefined && { environment: { OPS_PORT: String(portOf(site, { part, host, copy })) } }),
+    ...(copy !== undefined && { environment: ownVariablesOf(site, { part, host, copy }) }),
     user: owner(part),
     network_mode: 'host',
     restart: 'always',

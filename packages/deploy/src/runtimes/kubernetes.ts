@@ -2,8 +2,24 @@ import { PAUSED } from '../backup/manifest.ts';
 import { authority } from '../certificates.ts';
 import { filesOf } from '../config/files.ts';
 import { natsSpaceMib } from '../config/nats.ts';
-import { hostsOf, type Installation, type Instance, isStateless, minimumOf } from '../installation.ts';
-import { DEFAULT_PORTS, isNats, isService, PARTS, type Part, SERVICES } from '../parts.ts';
+import {
+  hostsOf,
+  type Installation,
+  type Instance,
+  isStateless,
+  minimumOf,
+  workloadsOf,
+} from '../installation.ts';
+import {
+  DEFAULT_PORTS,
+  isNats,
+  isService,
+  PARTS,
+  type Part,
+  partOf,
+  SERVICES,
+  type Workload,
+} from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
 import { commandPod, hasOwnAccount, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
 
@@ -31,8 +47,8 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
 };
 
 /** The Deployment or StatefulSet of a part, as `KIND/NAME`. */
-export const workloadOf = (part: Part): string =>
-  `${isStateless(part) ? 'deployments' : 'statefulsets'}/${part}`;
+export const workloadOf = (name: Workload): string =>
+  `${isStateless(partOf(name)) ? 'deployments' : 'statefulsets'}/${name}`;
 
 /** A pod's volume claim, under the name that its StatefulSet expects. */
 export const claimOf = (site: Installation, { part, host }: Instance): Manifest =>
@@ -50,7 +66,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
   return [
     ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
     ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
-    ['backup', [secret('operator', operatorFiles(site)), ...backupAccount()]],
+    ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['operator', [...jobs(site), rotator]],
   ];
 }
@@ -76,7 +92,15 @@ function partManifests(site: Installation, part: Part): Manifest[] {
       Object.entries(filesOf(site, { part, host })).map(([name, text]) => [`${pod}.${name}`, text]),
     ),
   );
-  const selector = selectorOf(part);
+  return [
+    secret(part, files),
+    ...workloadsOf(site, [part]).flatMap((name) => workloadManifests(site, name, files)),
+  ];
+}
+
+function workloadManifests(site: Installation, name: Workload, files: Files): Manifest[] {
+  const part = partOf(name);
+  const selector = selectorOf(name);
   const scrape = hasOpenMetrics(site, part) && {
     'prometheus.io/scrape': 'true',
     'prometheus.io/port': String(DEFAULT_PORTS[part]),
@@ -85,19 +109,18 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     labels: selector.matchLabels,
     annotations: { 'colonnade/files': digest(files), ...scrape },
   };
-  const workload = { selector, minReadySeconds: 10, template: { metadata, spec: partPod(site, part) } };
+  const workload = { selector, minReadySeconds: 10, template: { metadata, spec: partPod(site, name) } };
   const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
   return [
-    secret(part, files),
     ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),
-    manifest('v1', 'Service', part, {
+    manifest('v1', 'Service', name, {
       spec: { ...headless, selector: selector.matchLabels, ports: servicePorts(site, part) },
     }),
     ...(isStateless(part)
-      ? [manifest('apps/v1', 'Deployment', part, { spec: workload }), autoscaler(site, part)]
+      ? [manifest('apps/v1', 'Deployment', name, { spec: workload }), autoscaler(site, name)]
       : [statefulSet(site, part, workload)]),
-    manifest('policy/v1', 'PodDisruptionBudget', part, { spec: { maxUnavailable: 1, selector } }),
-    networkPolicy(site, part),
+    manifest('policy/v1', 'PodDisruptionBudget', name, { spec: { maxUnavailable: 1, selector } }),
+    networkPolicy(site, name),
   ];
 }
 
@@ -146,7 +169,7 @@ function statefulSet(site: Installation, part: Part, workload: object): Manifest
   });
 }
 
-function autoscaler(site: Installation, part: Part): Manifest {
+function autoscaler(site: Installation, name: Workload): Manifest {
   const cpu = {
     type: 'Resource',
     resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 100 } },
@@ -158,19 +181,20 @@ function autoscaler(site: Installation, part: Part): Manifest {
       target: { type: 'AverageValue', averageValue: '200m' },
     },
   };
-  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: part };
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name };
   // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
   // missing.
-  const metrics = part === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
-  const minReplicas = minimumOf(site, part);
-  return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', part, {
+  const metrics = name === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
+  const minReplicas = minimumOf(site, name);
+  return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', name, {
     spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },
   });
 }
 
 /** Ingress controllers, Prometheus and Salt masters come from namespaces with the label `colonnade/client=true`. */
-function networkPolicy(site: Installation, part: Part): Manifest {
-  const values = ['operator', ...(CLIENTS[part] ?? [])];
+function networkPolicy(site: Installation, name: Workload): Manifest {
+  const part = partOf(name);
+  const values = ['operator', ...workloadsOf(site, CLIENTS[part] ?? [])];
   const inside = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const outside = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {
@@ -185,8 +209,8 @@ function networkPolicy(site: Installation, part: Part): Manifest {
   // certificate or token.
   const ingest = ingestPorts(site, part).map((port) => ({ ports: [{ port }] }));
   const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
-  return manifest('networking.k8s.io/v1', 'NetworkPolicy', part, {
-    spec: { podSelector: selectorOf(part), policyTypes: ['Ingress'], ingress },
+  return manifest('networking.k8s.io/v1', 'NetworkPolicy', name, {
+    spec: { podSelector: selectorOf(name), policyTypes: ['Ingress'], ingress },
   });
 }
 
@@ -198,9 +222,9 @@ function operatorFiles(site: Installation): Files {
 }
 
 /** The account of the `backup` pod, which can only scale the services that a backup pauses. */
-function backupAccount(): Manifest[] {
+function backupAccount(site: Installation): Manifest[] {
   const [apiGroup, name] = ['rbac.authorization.k8s.io', 'backup'];
-  const rules = PAUSED.map((part) => ({
+  const rules = workloadsOf(site, PAUSED).map((part) => ({
     apiGroups: ['apps'],
     resources: [workloadOf(part).replace(part, 'scale')],
     resourceNames: [part],

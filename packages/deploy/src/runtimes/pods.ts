@@ -3,7 +3,17 @@ import { bundleOf } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
 import { DOCTOR_KEY } from '../config/sign-in.ts';
 import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../installation.ts';
-import { configDir, DEFAULT_PORTS, isNats, isService, type Part, STATE_ROOT } from '../parts.ts';
+import {
+  configDir,
+  DEFAULT_PORTS,
+  EVENTS,
+  isNats,
+  isService,
+  type Part,
+  partOf,
+  STATE_ROOT,
+  type Workload,
+} from '../parts.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -81,7 +91,8 @@ const MEMORY: Partial<Record<Part, string>> = {
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
-export function partPod(site: Installation, part: Part) {
+export function partPod(site: Installation, workload: Workload) {
+  const part = partOf(workload);
   const dir = configDir(part);
   // Copy the files, because a mounted Secret is group-readable and the services reject that. Disable core dumps here,
   // because they would hold decrypted secrets and a pod has no field for that limit.
@@ -95,7 +106,10 @@ exec sh -e ${dir}/start`;
     name: part,
     image: imageOf(site, part),
     command: ['/bin/sh', '-ec', script],
-    env: [{ name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
+    env: [
+      { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
+      ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
+    ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...probesOf(part),
     // Give proxies time to notice that the pod is terminating.
@@ -120,7 +134,7 @@ exec sh -e ${dir}/start`;
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
-    topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(part) }],
+    topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(workload) }],
     containers: [container],
     volumes: [
       { name: 'secret', secret: { secretName: part, defaultMode: 0o440 } },

@@ -6,7 +6,7 @@ import {
   type Installation,
   type Instance,
   nameOf,
-  portOf,
+  ownVariablesOf,
   stateDir,
   stopsByKill,
 } from '../installation.ts';
@@ -104,8 +104,10 @@ RestrictAddressFamilies=AF_UNIX AF_NETLINK
 }
 
 function unit(site: Installation, instance: Instance, user: string, workdir: string): string {
-  const { part, host, copy } = instance;
-  const port = copy === undefined ? '' : `Environment=OPS_PORT=${portOf(site, instance)}\n`;
+  const { part, host } = instance;
+  const variables = Object.entries(ownVariablesOf(site, instance)).map(
+    (one) => `Environment=${one.join('=')}\n`,
+  );
   const state = stateDir(site, part);
   const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
   const capabilities =
@@ -127,7 +129,7 @@ StartLimitIntervalSec=0
 [Service]
 User=${user}
 WorkingDirectory=${workdir}
-${port}ExecStart=/bin/sh -e ${configDir(part)}/start
+${variables.join('')}ExecStart=/bin/sh -e ${configDir(part)}/start
 Restart=always
 RestartSec=2
 KillMode=mixed

@@ -43,13 +43,17 @@ async function send(site: Installation, url: string, options: RequestOptions = {
 /** @throws Error with the service's reasons, unless it is ready */
 export async function probeService(site: Installation, instance: Instance): Promise<string> {
   const { secrets } = site;
-  const { part, host } = instance;
+  const { part, host, copy } = instance;
   const { status, body } =
     part === 'pillar-api' && !site.description.kubernetes
-      ? await send(site, `https://${host}:${site.ports.proxyPeers}/readyz`, {
-          cert: secrets.get(`proxy-${host}.crt`),
-          key: secrets.get(`proxy-${host}.key`),
-        })
+      ? await send(
+          site,
+          `https://${host}:${site.ports.proxyPeers}/readyz${copy === undefined ? '' : `?events=${copy}`}`,
+          {
+            cert: secrets.get(`proxy-${host}.crt`),
+            key: secrets.get(`proxy-${host}.key`),
+          },
+        )
       : await send(site, `http://${host}:${portOf(site, instance)}/readyz`);
   if (status === 200) return 'ready';
   throw new Error(body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${reasonsIn(body)}`);

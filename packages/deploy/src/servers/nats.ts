@@ -3,8 +3,15 @@ import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
-import { PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
-import { hostsOf, type Installation, instancesOf, minimumOf, reachable } from '../installation.ts';
+import { DEFAULT_EVENTS_MIB, PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
+import {
+  hostsOf,
+  type Installation,
+  instancesOf,
+  minimumOf,
+  reachable,
+  workloadsOf,
+} from '../installation.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
@@ -175,7 +182,9 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
   const plan = await bus.planStreams({
     replicas: hostsOf(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
-    maxEventsBytes: streams.events_mib * 2 ** 20,
+    maxEventsBytes: (streams.events_mib ?? DEFAULT_EVENTS_MIB) * 2 ** 20,
+    maxServiceEventsBytes: streams.service_events_mib && streams.service_events_mib * 2 ** 20,
+    hasDefaultEventSizes: (streams.events_mib ?? streams.service_events_mib) === undefined,
     maxHookHistoryBytes: streams.hook_history_mib * 2 ** 20,
     maxSharedFilesBytes: (streams.shared_files_mib ?? 0) * 2 ** 20,
     kmsState: true,
@@ -198,7 +207,12 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
       ? []
       : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
     minimums: site.description.kubernetes
-      ? Object.fromEntries(SERVICES.map((one) => [one, minimumOf(site, one)]))
+      ? Object.fromEntries(
+          SERVICES.map((one) => [
+            one,
+            workloadsOf(site, [one]).reduce((sum, name) => sum + minimumOf(site, name), 0),
+          ]),
+        )
       : {},
     servers: hostsOf(site, 'nats'),
   });
