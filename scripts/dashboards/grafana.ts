@@ -1,9 +1,20 @@
 /** A chart with one line for each value of the label `by`. `unit` is a Grafana unit ID. */
-export type Panel = { title: string; unit: string; expr: string; by: string };
+export type Panel = {
+  title: string;
+  unit: string;
+  expr: string;
+  by: string;
+  description?: string;
+  /** Starts a row with this heading. */
+  row?: string;
+  /** Shows the current value instead of a chart. It is green until it reaches the value of another color. */
+  colors?: { yellow?: number; orange?: number; red?: number };
+  /** The text to show while there is no series. */
+  noValue?: string;
+};
 
 const datasource = { type: 'prometheus', uid: '$datasource' };
-/** Grafana's grid has 24 columns. */
-const [WIDTH, HEIGHT, IN_A_ROW] = [8, 8, 3];
+const COLUMNS = 24;
 
 /** Charts a counter's rate per second, with one line for each value of a label. */
 export function rate(title: string, counter: string, by: string): Panel {
@@ -35,20 +46,39 @@ export function dashboardText(name: string, panels: readonly Panel[]): string {
     templating: {
       list: [{ name: 'datasource', label: 'Prometheus', type: 'datasource', query: 'prometheus' }],
     },
-    panels: panels.map(({ title, unit, expr, by }, index) => ({
-      id: index + 1,
-      type: 'timeseries',
-      title,
-      datasource,
-      gridPos: {
-        x: (index % IN_A_ROW) * WIDTH,
-        y: Math.floor(index / IN_A_ROW) * HEIGHT,
-        w: WIDTH,
-        h: HEIGHT,
-      },
-      fieldConfig: { defaults: { unit, min: 0, custom: { fillOpacity: 10 } }, overrides: [] },
-      targets: [{ refId: 'A', datasource, expr, legendFormat: `{{${by}}}` }],
-    })),
+    panels: layOut(panels).map((panel, index) => ({ id: index + 1, ...panel })),
   };
   return `${JSON.stringify(dashboard, undefined, 2)}\n`;
+}
+
+function layOut(panels: readonly Panel[]): object[] {
+  const placed: object[] = [];
+  let [x, y, bottom] = [0, 0, 0];
+  for (const panel of panels) {
+    const size = panel.colors ? 4 : 8;
+    if (panel.row !== undefined) {
+      placed.push({ type: 'row', title: panel.row, gridPos: { x: 0, y: bottom, w: COLUMNS, h: 1 } });
+      bottom += 1;
+    }
+    if (panel.row !== undefined || x + size > COLUMNS) [x, y] = [0, bottom];
+    placed.push({ ...render(panel), gridPos: { x, y, w: size, h: size } });
+    x += size;
+    bottom = Math.max(bottom, y + size);
+  }
+  return placed;
+}
+
+function render({ title, description, unit, expr, by, colors, noValue }: Panel): object {
+  const steps = Object.entries({ green: null, ...colors }).map(([color, value]) => ({ color, value }));
+  const style = colors ? { thresholds: { mode: 'absolute', steps } } : { custom: { fillOpacity: 10 } };
+  return {
+    type: colors ? 'stat' : 'timeseries',
+    title,
+    description,
+    datasource,
+    fieldConfig: { defaults: { unit, min: 0, noValue, ...style }, overrides: [] },
+    targets: [
+      { refId: 'A', datasource, expr, ...(colors ? { instant: true } : { legendFormat: `{{${by}}}` }) },
+    ],
+  };
 }

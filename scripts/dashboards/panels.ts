@@ -2,10 +2,82 @@ import { highest, type Panel, p99, rate } from './grafana.ts';
 
 const OURS = '{job=~"colonnade.*"}';
 
+/** Counts findings once, however many processes report them. Without a running examiner, it has no value. */
+const countFindings = (series: string): string =>
+  `count(max by (check, about) (${series})) or 0 * max(colonnade_health_examinations_total > 0)`;
+
+const HEALTH: readonly Panel[] = [
+  {
+    row: 'Current health',
+    title: 'Failing now',
+    description: 'Problems that have stopped some work. "colonnade health" explains them.',
+    expr: countFindings('colonnade_health_problem == 2'),
+    colors: { red: 1 },
+  },
+  {
+    title: 'Failing soon',
+    description: 'Problems that will stop some work unless someone acts.',
+    expr: countFindings('colonnade_health_problem == 1'),
+    colors: { orange: 1 },
+  },
+  {
+    title: 'Warnings',
+    description: 'Findings that deserve a look although all work succeeds.',
+    expr: countFindings('colonnade_health_warning'),
+    colors: { yellow: 1 },
+  },
+  {
+    title: 'Processes down',
+    description: 'Processes that Prometheus cannot scrape.',
+    expr: `sum(1 - up${OURS})`,
+    colors: { red: 1 },
+  },
+  {
+    title: 'Fullest stream',
+    description: 'A full stream refuses messages.',
+    unit: 'percentunit',
+    expr: 'max(colonnade_health_used_ratio{check="stream"})',
+    colors: { orange: 0.7, red: 0.95 },
+  },
+  {
+    title: 'Subscribers with dead letters',
+    description: '"colonnade events dead --subscriber SERVICE" lists the events.',
+    expr: countFindings('colonnade_health_problem{check="dead_letters"}'),
+    colors: { orange: 1 },
+  },
+].map((state) => ({ unit: 'short', by: '', noValue: 'Unknown', ...state }));
+
+const EVENTS: readonly Panel[] = [
+  {
+    row: 'Events by service',
+    ...rate('Published', 'colonnade_api_events_published_total', 'publisher'),
+    description: 'Events that were stored, without duplicates.',
+  },
+  {
+    ...rate('Refused', 'colonnade_api_events_refused_total', 'publisher'),
+    description: 'Events that were refused over HTTP or NATS, including dropped plain publishes.',
+  },
+  rate('Refused, by reason', 'colonnade_api_events_refused_total', 'reason'),
+  {
+    ...rate('Delivered', 'colonnade_api_events_delivered_total', 'subscriber'),
+    description: "Events that reached the subscriber's inbox.",
+  },
+  {
+    ...rate('Dead letters', 'colonnade_api_events_dead_total', 'subscriber'),
+    description: 'Events that the subscriber did not acknowledge in any attempt.',
+  },
+  highest('Inbox usage', 'colonnade_health_used_ratio{check="inbox"}', 'about', 'percentunit'),
+].map((chart) => ({ noValue: 'None', ...chart }));
+
 /** The charts of each dashboard, laid out three per row. */
 export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
   overview: [
-    rate('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
+    ...HEALTH,
+    ...EVENTS,
+    {
+      row: 'Pillars, audit and expirations',
+      ...rate('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
+    },
     rate('Merges refused or failed', 'colonnade_merger_requests_total{code!="ok"}', 'code'),
     p99('Merge duration', 'colonnade_merger_request_seconds', 'instance'),
     rate('HTTP requests', 'colonnade_api_http_requests_total', 'status'),
@@ -14,7 +86,10 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     highest('Audit backlog, share of limit', 'colonnade_audit_sink_backlog_ratio', 'backend', 'percentunit'),
     highest('Pending audit records', 'colonnade_audit_sink_lag', 'backend', 'short'),
     highest('Certificates expire in', 'colonnade_tls_certificate_expiry_seconds - time()', 'ingresstls', 's'),
-    highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
+    {
+      ...highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
+      noValue: 'None within 14 days',
+    },
     highest('Stream, inbox and disk usage', 'colonnade_health_used_ratio', 'about', 'percentunit'),
     highest(
       'Time until internal certificates, tokens and the backup expire',

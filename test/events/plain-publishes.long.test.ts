@@ -5,7 +5,7 @@ import { stackForTests } from '../support/stack.ts';
 import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
 
-const world = await stackForTests({ exchangePort: 0 });
+const world = await stackForTests({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '600' } });
 after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
 const { admin, register } = outsideOf(stack);
@@ -30,7 +30,7 @@ async function countDropped(service: string): Promise<number> {
   return Number(new RegExp(`publishes from ${service}: (\\d+) events? dropped`, 'u').exec(text)?.[1] ?? 0);
 }
 
-test('a burst within the default rate arrives whole and in order', async () => {
+test('a burst within the rate arrives whole and in order', async () => {
   const host = await echo('burst');
   await publishPlainly(host, orders(590));
   assert.deepEqual(
@@ -81,8 +81,8 @@ soakTest('a burst that arrives just before pillar-api stops is still stored', as
   assert.equal((await host.receive(200)).length, 200);
 });
 
-test('a larger burst arrives whole if the rate allows it', async () => {
-  await using fast = await stackForTests({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '2000' } });
+test('a larger burst arrives whole under the default rate', async () => {
+  await using fast = await stackForTests({ exchangePort: 0 });
   const outside = outsideOf(fast.stack);
   const host = await outside.register('bulk', {
     types: [{ type: 'order' }],

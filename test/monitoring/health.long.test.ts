@@ -138,6 +138,13 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   await untilNamed('inbox', /The inbox of away is 80 % full/u);
   await publish(2, 'small');
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
+  {
+    await using _filling = await squeeze('EVENTS_EXTERNAL', 0.2);
+    await until('an early warning', async () => {
+      const { warnings } = await admin('GET /health');
+      assert.match(JSON.stringify(warnings), /subscriber away is behind.* 1\d% .*subscription delete away/u);
+    });
+  }
   await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
   await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events waiting for the inbox of away/u);
   await stack.exchange?.kill('SIGKILL');

@@ -28,6 +28,8 @@ test('every metric and label that an alert or a dashboard names exists', () => {
       assert.ok(row, `there is no ${metric}`);
       // A metric that only suppresses an alert contributes none of its labels.
       if (text.includes(`ignoring (type) ${metric}`)) continue;
+      // Nor does one that only supplies a zero.
+      if (text.includes(`or 0 * max(${metric}`)) continue;
       for (const label of labels) assert.ok(row.includes(`\`${label}\``), `${metric} has no label ${label}`);
     }
   }
@@ -54,6 +56,14 @@ test('each handwritten alert names the health check that covers it, or says that
     const [, check = ''] = /^ +check: (\w+)$/mu.exec(alert) ?? [];
     assert.ok(check === 'none' || check in HEALTH_CHECKS, alert);
   }
+});
+
+test('the overview starts with the current health, and then shows events by service', () => {
+  const text = read('infra/monitoring/overview.generated.json');
+  assert.match(
+    text,
+    /"stat".*health_problem.*events_published.*events_refused.*events_delivered.*events_dead/su,
+  );
 });
 
 test('the dashboards match the output of npm run generate', () => {

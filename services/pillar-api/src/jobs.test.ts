@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { EstateSnapshot } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { createFeed } from './estate/live-feed/feed.ts';
-import { type JobParts, leasesOf, estateJobs } from './jobs.ts';
+import { estateJobs, type JobParts, leasesOf } from './jobs.ts';
 
 test('the leases keep the names that earlier versions use', () => {
   const leases = leasesOf({} as JobParts['store'], { relayLeaseMs: 1 });

@@ -78,9 +78,19 @@ export type JobParts = {
 
 type Needs<Name extends keyof JobParts> = Pick<JobParts, Name>;
 
-export type JobName = keyof ReturnType<typeof estateJobs> | keyof ReturnType<typeof upkeepJobs> | keyof ReturnType<typeof identityJobs> | keyof ReturnType<typeof httpJobs> | keyof ReturnType<typeof healthJobs> | keyof ReturnType<typeof eventJobs>;
+export type JobName =
+  | keyof ReturnType<typeof estateJobs>
+  | keyof ReturnType<typeof upkeepJobs>
+  | keyof ReturnType<typeof identityJobs>
+  | keyof ReturnType<typeof httpJobs>
+  | keyof ReturnType<typeof healthJobs>
+  | keyof ReturnType<typeof eventJobs>;
 
-export function estateJobs(parts: Needs<'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'>) {
+export function estateJobs(
+  parts: Needs<
+    'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'
+  >,
+) {
   const { config, store, relay, taskStates, changes, events } = parts;
   const leases = leasesOf(store, config);
   return {
@@ -226,7 +236,9 @@ export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'eviden
   } satisfies JobTable;
 }
 
-export function eventJobs(parts: Needs<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>) {
+export function eventJobs(
+  parts: Needs<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
+) {
   const { config, store, subscriptions, events } = parts;
   const leases = leasesOf(store, config);
   return {

@@ -30,17 +30,16 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     'Values encrypted with older keys, at the last count',
     [],
   );
-  const ofServices = metrics.counter('api_service_events_total', 'Events published by services', ['outcome']);
   const inventories = metrics.counter('api_inventories_failed_total', 'Inventories refused', ['outcome']);
   const tokenEnds = metrics.gauge(
     'api_token_expiry_seconds',
     'Unix time at which a token expires, for tokens that expire within 14 days',
     ['token'],
   );
-  const dropLines = createRateLimiter({ burst: 1, perMinute: 6 });
   const relay = createRelayEvents(logger, metrics);
   return {
     ...relay,
+    ...createPublishEvents(logger, metrics),
     examined: createHealthTelemetry(metrics),
     delivery: createDeliveryTelemetry(logger, metrics),
     countRequests: () => totalOf(requests),
@@ -72,14 +71,6 @@ export function createEvents(logger: Logger, metrics: Metrics) {
         { total: e.total, err: e.error },
         'could not write the audit record for suppressed denials',
       );
-    },
-    serviceEvent(outcome: 'stored' | 'duplicate' | 'stream_full' | DeadLetterReason): void {
-      ofServices.inc({ outcome });
-    },
-    publishesDropped(sender: string, count: number, error: ColonnadeError): void {
-      metrics.flow('publish', sender).dropped(count, error);
-      if (count > 1 || dropLines.take(sender).allowed)
-        logger.warn({ sender, count, code: error.code, why: error.message }, 'dropping plain NATS publishes');
     },
     inventoryFailed(outcome: 'told' | 'suppressed'): void {
       inventories.inc({ outcome });
@@ -149,6 +140,36 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     },
     minionRegistered(e: { master: string; minionId: string }): void {
       logger.info(e, 'minion registered on its first request');
+    },
+  };
+}
+
+function createPublishEvents(logger: Logger, metrics: Metrics) {
+  const ofServices = metrics.counter('api_service_events_total', 'Events published by services', ['outcome']);
+  const published = metrics.counter('api_events_published_total', 'Events stored for each service', [
+    'publisher',
+  ]);
+  const refused = metrics.counter('api_events_refused_total', 'Events refused for each service', [
+    'publisher',
+    'reason',
+  ]);
+  const dropLines = createRateLimiter({ burst: 1, perMinute: 6 });
+  const eventsRefused = (
+    publisher: string,
+    count: number,
+    why: Pick<ColonnadeError, 'code'> & { reason?: string | undefined },
+  ): void => refused.inc({ publisher, reason: why.reason ?? why.code }, count);
+  return {
+    eventPublished: (publisher: string): void => published.inc({ publisher }),
+    eventsRefused,
+    serviceEvent(outcome: 'stored' | 'duplicate' | 'stream_full' | DeadLetterReason): void {
+      ofServices.inc({ outcome });
+    },
+    publishesDropped(sender: string, count: number, error: ColonnadeError): void {
+      eventsRefused(sender, count, error);
+      metrics.flow('publish', sender).dropped(count, error);
+      if (count > 1 || dropLines.take(sender).allowed)
+        logger.warn({ sender, count, code: error.code, why: error.message }, 'dropping plain NATS publishes');
     },
   };
 }

@@ -13,7 +13,7 @@ import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createRelay, ROUNDS } from '../src/estate/outbox-relay.ts';
-import { type JobParts, leasesOf, estateJobs } from '../src/jobs.ts';
+import { estateJobs, type JobParts, leasesOf } from '../src/jobs.ts';
 import { type ApiWorld, plain, readStream, sendPlain, startWorld } from './support.ts';
 
 type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;

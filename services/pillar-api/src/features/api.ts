@@ -6,8 +6,8 @@ import { registerMinionRoute } from '../minions/register-minion.ts';
 import { reportRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
 import type { Base } from './base.ts';
-import type { EventsFeature } from './events.ts';
 import { addEstate, type EstateFeature } from './estate.ts';
+import type { EventsFeature } from './events.ts';
 import { addHealth } from './health.ts';
 import { addUpkeep } from './upkeep.ts';
 
@@ -28,7 +28,10 @@ export function addApi(base: Base, events: EventsFeature) {
   return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };
 }
 
-function listBusRoutes({ config, store, kms, keys, auditor, events }: Base, { estate, lifecycle }: EstateFeature) {
+function listBusRoutes(
+  { config, store, kms, keys, auditor, events }: Base,
+  { estate, lifecycle }: EstateFeature,
+) {
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });

@@ -10,7 +10,7 @@ import { VERSION } from '@colonnade/service-kit/version';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { readOidc } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
-import { type PillarApiConfig } from '../config.ts';
+import type { PillarApiConfig } from '../config.ts';
 import { watchWrites } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { recordRetired, retireBootstrapTokens } from '../identity/retired-token.ts';
@@ -19,7 +19,11 @@ import { createKms } from '../kms/kms.ts';
 import { createEvents } from '../telemetry.ts';
 import { createJobList } from './job-list.ts';
 
-export const SERVICE = { name: 'pillar-api', version: VERSION, description: 'Owns the estate; HTTP' } as const;
+export const SERVICE = {
+  name: 'pillar-api',
+  version: VERSION,
+  description: 'Owns the estate; HTTP',
+} as const;
 
 export type Base = Awaited<ReturnType<typeof openBase>>;
 
@@ -47,11 +51,13 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   health.addCheck('store', () => store.ping());
   health.addCheck('nats', () => bus.ping());
   const jobs = createJobList(metrics);
-  jobs.add(identityJobs({
-    events,
-        registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
-        recordRetired: () => recordRetired(auditor, retired),
-  }));
+  jobs.add(
+    identityJobs({
+      events,
+      registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
+      recordRetired: () => recordRetired(auditor, retired),
+    }),
+  );
   const opened = { stack, config, logger, metrics, events, store, bus, auditor, watch, kms, health, jobs };
   return {
     ...opened,
@@ -75,7 +81,14 @@ function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore
   });
 }
 
-type FitnessParts = { stack: AsyncDisposableStack; config: PillarApiConfig; logger: Logger; store: EstateStore; bus: Bus; health: Health };
+type FitnessParts = {
+  stack: AsyncDisposableStack;
+  config: PillarApiConfig;
+  logger: Logger;
+  store: EstateStore;
+  bus: Bus;
+  health: Health;
+};
 
 function watchFitness({ stack, config, logger, store, bus, health }: FitnessParts) {
   /** Filled in once the process answers requests on the bus. */

@@ -1,15 +1,18 @@
 import { withIssuerVitals } from '@colonnade/identity';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { createOwnVitals } from '../health/own-vitals.ts';
-import { type Base, SERVICE } from './base.ts';
 import type { ApiFeature } from './api.ts';
+import { type Base, SERVICE } from './base.ts';
 
 /** Answers the other services. Without `api`, the process only answers pings and reports its vitals. */
 export async function serveBus(base: Base, api: ApiFeature | undefined): Promise<void> {
   const { stack, config, store, bus, events, health, fitness, signInSetup, onBus } = base;
   const readVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    withReadiness(health, createOwnVitals(config, store, events.countRequests, () => api?.generator.lastPass())),
+    withReadiness(
+      health,
+      createOwnVitals(config, store, events.countRequests, () => api?.generator.lastPass()),
+    ),
     signInSetup.issuerFaults,
   );
   onBus.served = stack.use(

@@ -1,5 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
-import { type EstateStore } from '@colonnade/estate-store';
+import type { EstateStore } from '@colonnade/estate-store';
 import { createGate } from '../approvals/gate.ts';
 import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
@@ -7,7 +7,7 @@ import { createChanges } from '../estate/live-feed/changes.ts';
 import { createRelay } from '../estate/outbox-relay.ts';
 import { createOlderApiCheck } from '../estate/upgraded.ts';
 import { createGenerator } from '../generated/generator.ts';
-import { leasesOf, estateJobs } from '../jobs.ts';
+import { estateJobs, leasesOf } from '../jobs.ts';
 import { createLifecycle } from '../minions/lifecycle.ts';
 import { createMembershipRepair } from '../minions/membership/repair.ts';
 import { createSyntaxCheck } from '../pipeline/checks/syntax.ts';
@@ -69,8 +69,7 @@ export function addEstate(base: Base) {
 }
 
 async function checkOutbox(store: EstateStore, outboxMaxAgeMs: number): Promise<void> {
-    const [oldest] = await store.readOutbox(1);
-    const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
-    if (ageMs > outboxMaxAgeMs)
-      throw new Error(`an event has been waiting for ${Math.round(ageMs / 1000)} s`);
+  const [oldest] = await store.readOutbox(1);
+  const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
+  if (ageMs > outboxMaxAgeMs) throw new Error(`an event has been waiting for ${Math.round(ageMs / 1000)} s`);
 }

@@ -1,8 +1,9 @@
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { eventJobs } from '../jobs.ts';
 import { createSchemas } from '../schemas/schemas.ts';
+import { createPace } from '../service-events/pace.ts';
 import { createRoom, type Room } from '../service-events/room.ts';
 import { createSubscriptions } from '../subscriptions/exchange.ts';
-import { eventJobs } from '../jobs.ts';
 import type { Base } from './base.ts';
 
 export type EventsFeature = ReturnType<typeof addEvents>;
@@ -11,7 +12,7 @@ export type EventsFeature = ReturnType<typeof addEvents>;
 export function addEvents(base: Base) {
   const { stack, config, jobStore, bus, jobs } = base;
   // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
-  const eventSchemas = stack.use(createSchemas());
+  const eventSchemas = stack.use(createSchemas({ maxWaiting: 2048, maxWaitingOfOne: 512 }));
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
   const room: Room = createRoom({
     bus,
@@ -19,7 +20,7 @@ export function addEvents(base: Base) {
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const parts = { room, eventSchemas, eventRates };
+  const parts = { room, eventSchemas, eventRates, pace: createPace() };
   const subscriptions = stack.use(createSubscriptions(config, { ...base, ...parts }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
   jobs.add(eventJobs({ ...base, room, store: jobStore, subscriptions, wakeDelivery }));
@@ -27,8 +28,8 @@ export function addEvents(base: Base) {
     ...parts,
     subscriptions,
     async stop(): Promise<void> {
-    const stopping = [jobs.stop('connectExchange'), jobs.stop('deliverEvents')];
-    await Promise.all([...stopping, subscriptions[Symbol.asyncDispose]()]);
+      const stopping = [jobs.stop('connectExchange'), jobs.stop('deliverEvents')];
+      await Promise.all([...stopping, subscriptions[Symbol.asyncDispose]()]);
     },
   };
 }

@@ -1,5 +1,3 @@
-import { publishAndPull } from '../routes/events.ts';
-import { isBootstrapRetired } from '@colonnade/identity';
 import { opsRoutes } from '@colonnade/service-kit';
 import { createTokenUse } from '../auth/token-use.ts';
 import { createWorkloads } from '../auth/workload.ts';
@@ -7,14 +5,16 @@ import { serveCookie } from '../console/cookie-routes.ts';
 import { serveConsole } from '../console/serve.ts';
 import { createApp } from '../http/app.ts';
 import { createAudit, recordSuppressed } from '../http/audit.ts';
+import type { DenialLimit } from '../http/denials.ts';
 import { createDenialLimit } from '../http/denials.ts';
 import { discoveryRoutes } from '../identity/discovery.ts';
-import { openApiRoutes } from '../openapi/serve.ts';
 import { httpJobs } from '../jobs.ts';
-import { type Base, SERVICE } from './base.ts';
+import { openApiRoutes } from '../openapi/serve.ts';
+import { publishAndPull } from '../routes/events.ts';
+import { countRefusals } from '../service-events/count-refusals.ts';
 import type { ApiFeature } from './api.ts';
+import { type Base, SERVICE } from './base.ts';
 import type { EventsFeature } from './events.ts';
-import type { DenialLimit } from '../http/denials.ts';
 
 /** Adds the limit on denied requests, and the job that records those beyond it. */
 export function addDenialLimit({ stack, config, auditor, events, jobs }: Base): DenialLimit {
@@ -58,6 +58,7 @@ export async function serveHttp(base: Base, { events, api, denials }: Served): P
     events: base.events,
     requestBudgetMs: config.requestBudgetMs,
   });
+  countRefusals(app, base.events);
   if (api !== undefined) {
     serveConsole(app, config);
     serveCookie(app, { estate: api.estate, kms }, publicUrl);

@@ -1,7 +1,7 @@
-import { startJobs } from '@colonnade/service-kit/jobs';
-import { type JobName } from '../jobs.ts';
 import type { Metrics } from '@colonnade/service-kit';
 import type { Job, RunningJob } from '@colonnade/service-kit/jobs';
+import { startJobs } from '@colonnade/service-kit/jobs';
+import type { JobName } from '../jobs.ts';
 
 /** Collects the jobs of all features, so that they start and stop together. A job that the role lacks is ignored. */
 export function createJobList(metrics: Metrics) {

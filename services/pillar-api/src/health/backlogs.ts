@@ -5,9 +5,10 @@ import type { Unhandled } from '@colonnade/bus/judge-streams';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { slowestReader } from '../service-events/trim.ts';
 import { bytesOf } from '../service-events/usage.ts';
+import type { Subscriber } from '../subscriptions/subscriber.ts';
 
 /** A reader's position in the service event stream. */
-export type Reached = { reader: string; handledUntil(): number };
+export type Reached = { reader: string; handledUntil(): number; subscriber?: Subscriber };
 
 const SAMPLES = 16;
 
@@ -30,6 +31,20 @@ export async function estimateUnhandled(
   const [reader, seq] = [slowest.reader, slowest.handledUntil()];
   const waiting = Math.max(0, stream.lastSeq - seq);
   if (waiting >= stream.messages) return { reader, bytes: stream.bytes };
+  return { reader, bytes: await sampleBytesAfter(bus, stream, seq) };
+}
+
+/**
+ * Estimates the bytes of the events after `seq` whose subjects count.
+ * @throws ColonnadeError `bus_unavailable`
+ */
+export async function sampleBytesAfter(
+  bus: Pick<Bus, 'readStream'>,
+  stream: Survey['streams'][number],
+  seq: number,
+  counts: (subject: string) => boolean = () => true,
+): Promise<number> {
+  const waiting = Math.max(0, stream.lastSeq - seq);
   const length = Math.min(SAMPLES, waiting);
   const pages = await Promise.all(
     Array.from({ length }, (_, index) => {
@@ -37,8 +52,11 @@ export async function estimateUnhandled(
       return bus.readStream(stream.name, { from: { afterSeq }, limit: 1 });
     }),
   );
-  const sampled = pages.flat().reduce((sum, message) => sum + bytesOf(message), 0);
-  return { reader, bytes: Math.min(stream.bytes, (waiting * sampled) / Math.max(1, length)) };
+  const sampled = pages
+    .flat()
+    .filter(({ subject }) => counts(subject))
+    .reduce((sum, message) => sum + bytesOf(message), 0);
+  return Math.min(stream.bytes, (Math.min(waiting, stream.messages) * sampled) / Math.max(1, length));
 }
 
 /**

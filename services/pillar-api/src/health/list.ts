@@ -2,6 +2,7 @@ import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
+import { fillingSubscribers } from './filling-subscribers.ts';
 import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
@@ -10,6 +11,7 @@ import { judgeBackup, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeIssuers } from './judge-issuers.ts';
 import { judgeOutbox } from './judge-outbox.ts';
+import { judgeRoles } from './judge-roles.ts';
 import { judgeRootKey } from './judge-root-key.ts';
 import { judgeRotations } from './judge-rotation.ts';
 import { judgeSaltBox, judgeSaltBoxListeners } from './judge-salt-box.ts';
@@ -64,6 +66,8 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
   { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
   { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
+  { name: 'service', part: 'pillar-api', run: judgeRoles },
+  fillingSubscribers,
   { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];

@@ -23,6 +23,7 @@ export function createOwnVitals(
   });
   return async () => ({
     ...(await read()),
+    api_role: config.apiRole,
     requests: await countRequests(),
     generated: lastPass(),
     members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),

@@ -125,6 +125,7 @@ async function examineInbox(
   ]);
   const { position } = await readProgress(inbox, subscriber, fill.incarnation);
   const reached = {
+    subscriber,
     reader: `the inbox of ${service}`,
     handledUntil: () => position[SERVICE_EVENTS_STREAM].seq,
   };

@@ -119,7 +119,12 @@ export function createApp(options: AppOptions): FastifyInstance {
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
   const noRoute = (request: FastifyRequest, reply: FastifyReply) =>
-    noRouteError(app, unrouted.reasonOf(request) ?? (options.isForEvents ? wrongRoleError() : undefined), request, reply);
+    noRouteError(
+      app,
+      unrouted.reasonOf(request) ?? (options.isForEvents ? wrongRoleError() : undefined),
+      request,
+      reply,
+    );
   app.setErrorHandler(
     options.audit.errorHandler((error, request, reply) => {
       const thrown = isForeignMethod(error, request) ? noRoute(request, reply) : error;

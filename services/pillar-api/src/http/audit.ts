@@ -124,7 +124,7 @@ function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply)
   return minionEnv(asked.minion_id ?? asked.tgt_id ?? '', asked.master ?? '');
 }
 
-function serviceOf({ principal }: FastifyRequest): string | undefined {
+export function serviceOf({ principal }: FastifyRequest): string | undefined {
   const identity = principal?.workload?.kind === 'identity' ? principal.workload.identity : undefined;
   return identity?.workload.kind === 'service' ? identity.workload.service : undefined;
 }

@@ -15,6 +15,7 @@ import type { Kms } from '../kms/kms.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
+import type { Pace } from '../service-events/pace.ts';
 import type { Room } from '../service-events/room.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
@@ -40,7 +41,8 @@ export type Parts = SignInSetup & {
   rates: RateLimiter;
   subscriptions: Subscriptions;
   room: Room;
-  events: Pick<Events, 'serviceEvent' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'>;
+  pace: Pace;
+  events: Pick<Events, 'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'>;
   idempotency: Idempotency;
   retention: HistoryRetention;
   rewrap: Rewrap;

@@ -52,11 +52,16 @@ export type SchemaLimits = {
   timeLimitMs: number;
   /** How long a validation may wait in the queue. */
   waitLimitMs: number;
+  maxWaiting: number;
+  maxWaitingOfOne: number;
 };
 
-const LIMITS_MS: SchemaLimits = { timeLimitMs: 1000, waitLimitMs: 5000 };
-const MAX_WAITING = 64;
-const MAX_WAITING_OF_ONE = 16;
+const DEFAULT_LIMITS: SchemaLimits = {
+  timeLimitMs: 1000,
+  waitLimitMs: 5000,
+  maxWaiting: 64,
+  maxWaitingOfOne: 16,
+};
 const MAX_REMEMBERED = 256;
 /**
  * How long to remember a validation that exceeded a limit. Entries expire because the machine may just have been busy.
@@ -66,7 +71,7 @@ const REMEMBERED_MS = 600_000;
 type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer: NodeJS.Timeout };
 
 export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
-  const { timeLimitMs, waitLimitMs } = { ...LIMITS_MS, ...options };
+  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne } = { ...DEFAULT_LIMITS, ...options };
   const queue = createFairQueue<Waiting>();
   const tooMuch = createLimitFailureCache();
   let thread: SchemaThread | undefined;
@@ -99,8 +104,8 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
   };
   const run = async (caller: string, job: SchemaJob): Promise<SchemaAnswer> => {
     tooMuch.refuse(job);
-    if (queue.length >= MAX_WAITING) throw busy('too many schemas are waiting to be checked');
-    if (queue.lengthOf(caller) >= MAX_WAITING_OF_ONE)
+    if (queue.length >= maxWaiting) throw busy('too many schemas are waiting to be checked');
+    if (queue.lengthOf(caller) >= maxWaitingOfOne)
       throw busy('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaAnswer>();
     const timer = setTimeout(() => {

@@ -15,6 +15,7 @@ import { decodeInput } from '../http/body.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
+import type { Pace } from './pace.ts';
 import { checkServiceEvent, type Incoming, publishServiceEvent, refusalReason } from './publish.ts';
 import { NoRoom, type Room } from './room.ts';
 
@@ -22,7 +23,8 @@ export type AcceptParts = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
   room: Pick<Room, 'store'>;
   eventSchemas: Pick<Schemas, 'faultsOf'>;
-  events: Pick<Events, 'serviceEvent'>;
+  events: Pick<Events, 'serviceEvent' | 'eventPublished'>;
+  pace: Pace;
 };
 
 export type Sender = { service: ServiceRecord; enrolment: string; rateKey: string };
@@ -31,7 +33,10 @@ export type Sender = { service: ServiceRecord; enrolment: string; rateKey: strin
  * Identifies the calling service.
  * @throws ColonnadeError `forbidden`, `unauthorized`
  */
-export async function callingService(estate: Pick<Estate, 'store'>, { workload, rateKey }: Principal): Promise<Sender> {
+export async function callingService(
+  estate: Pick<Estate, 'store'>,
+  { workload, rateKey }: Principal,
+): Promise<Sender> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
     throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
@@ -46,11 +51,12 @@ export async function callingService(estate: Pick<Estate, 'store'>, { workload, 
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function acceptEvent(
-  { bus, eventSchemas, events }: AcceptParts,
+  { bus, eventSchemas, events, pace }: AcceptParts,
   { service, rateKey }: Sender,
   body: Value,
   call: Call,
 ): Promise<Incoming> {
+  await pace(service.id);
   try {
     const incoming = {
       event: decodeEvent(body),
@@ -87,6 +93,7 @@ export async function storeEvent(
   incoming: Incoming,
   call: Call,
 ) {
+  await parts.pace(service.id);
   const stored = await publishServiceEvent(parts, { service: service.id, enrolment }, incoming, call).catch(
     (thrown) => {
       if (thrown instanceof NoRoom) parts.events.serviceEvent('stream_full');
@@ -94,6 +101,7 @@ export async function storeEvent(
     },
   );
   parts.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
+  if (!stored.duplicate) parts.events.eventPublished(service.id);
   const warnings = warningsOf(incoming.event);
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }

@@ -10,6 +10,7 @@ function intakeOver(store: (id: string) => unknown) {
   const intake = createIntake(
     {
       admit() {},
+      refused() {},
       begin:
         () =>
         async ({ headers: { id = '' } }) =>

@@ -11,6 +11,8 @@ export type IntakeSteps = {
   admit(service: string): void;
   /** Prepares for a batch of one service's events. Checking an event yields the step that stores it. */
   begin(service: string): (publication: Publication) => Promise<() => Promise<Stored>>;
+  /** Reports events whose sender was told of the refusal. */
+  refused(service: string, count: number, error: ColonnadeError): void;
   /** Reports events that were refused although their sender is not listening for the answer. */
   dropped(service: string, count: number, error: ColonnadeError): void;
 };
@@ -40,8 +42,10 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
   /** Set once nothing will be stored anymore. Events still arrive then if the exchange was slow to stop sending. */
   let stopped: ColonnadeError | undefined;
 
-  const refuse = ({ from, isPlain, refuse: answer }: Publication, error: ColonnadeError): void =>
-    isPlain ? steps.dropped(from.service, 1, error) : answer(PROBLEMS[error.code].status, error.message);
+  const refuse = ({ from, isPlain, refuse: answer }: Publication, error: ColonnadeError): void => {
+    steps[isPlain ? 'dropped' : 'refused'](from.service, 1, error);
+    if (!isPlain) answer(PROBLEMS[error.code].status, error.message);
+  };
   const weigh = (line: Line, { bytes }: Entry, sign: 1 | -1): void => {
     line.count += sign;
     line.bytes += sign * bytes;

@@ -23,7 +23,7 @@ export function publishRoute(parts: PublishParts): Route {
   const { body: request, answer, floor, query } = operation;
   return {
     operation,
-    audit: { request, response: answer, floor },
+    audit: { request, response: answer, floor, isPublish: true },
     rates: parts.eventRates,
     sizeHint: `an event's data is limited to ${LIMITS.serviceEventBytes} bytes`,
     parse: readEventRequest,

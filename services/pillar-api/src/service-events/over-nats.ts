@@ -11,7 +11,7 @@ import type { IntakeSteps } from './intake.ts';
 export type IntakeParts = AcceptParts & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
-  events: Pick<Events, 'publishesDropped'>;
+  events: Pick<Events, 'publishesDropped' | 'eventsRefused'>;
 };
 
 /**
@@ -31,6 +31,7 @@ export function intakeSteps(parts: IntakeParts, budgetMs: number): IntakeSteps {
       const service = parts.store.getService(name);
       return (publication) => check(parts, service, publication, budgetMs);
     },
+    refused: parts.events.eventsRefused,
     dropped: parts.events.publishesDropped,
   };
 }

@@ -193,7 +193,7 @@ export class NoRoom extends ColonnadeError {
   constructor(service: string, why: string) {
     super(
       'bus_unavailable',
-      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${adviseMoreSpace('events')}`,
+      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${adviseMoreSpace('service_events')}`,
       { reason: 'event_stream_full' },
     );
   }

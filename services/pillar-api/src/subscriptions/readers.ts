@@ -52,8 +52,12 @@ function readerOf(
     why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
     handledUntil(service) {
       if (isReplaced) return 0;
-      const isNamed = patterns.some((one) => one.startsWith(`${service}:`) || one.startsWith('*:'));
+      const isNamed = namesService(patterns, service);
       return isNamed ? progress.position[SOURCE].seq : lookedUntil(progress, SOURCE);
     },
   };
+}
+
+export function namesService(patterns: readonly string[], service: string): boolean {
+  return patterns.some((one) => one.startsWith(`${service}:`) || one.startsWith('*:'));
 }

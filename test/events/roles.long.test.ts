@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { stackForTests } from '../support/stack.ts';
+import { eventually } from './patience.ts';
+import { outsideOf } from './world.ts';
+
+const world = await stackForTests({
+  exchangePort: 0,
+  auditPolicyFile: path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml'),
+  env: { API_ROLE: 'api' },
+});
+after(() => world[Symbol.asyncDispose]());
+const { stack } = world;
+const { admin, register } = outsideOf(stack);
+
+const schema = { type: 'object', required: ['total'] };
+const types = [{ type: 'order', schema }];
+const order = (id: string) => ({ id, type: 'order', data: { total: 1 } });
+const shop = await register('shop', { types, subscription: { events: ['shop:*'] } });
+const isUndelivered = async () => (await admin('GET /health')).text.includes('No pillar-api delivers events');
+
+async function readMetrics({ url }: { url: string }): Promise<string> {
+  const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
+  return await (await fetch(`${url}/metrics`, { headers })).text();
+}
+
+test('a burst of events with schemas gets neither them nor a pillar write refused', async () => {
+  const hosts = await Promise.all([1, 2, 3, 4, 5].map((n) => register(`burst${n}`, { types })));
+  const saved = await admin('PUT /schemas/root:sums', { schema }, { 'if-none-match': '*' });
+  assert.equal(saved.status, 201, saved.text);
+  const burst = hosts.flatMap((host) =>
+    Array.from({ length: 24 }, (_, n) => host.call('POST /events', order(`${n}`))),
+  );
+  const write = admin('POST /pillars', {
+    tgt_type: 'root',
+    name: 'sums',
+    value: { total: 1 },
+    is_secret: false,
+  });
+  for (const { status, text } of await Promise.all([write, ...burst])) assert.equal(status, 201, text);
+});
+
+test('the api role accepts events only over HTTP and delivers none, which health reports', async () => {
+  assert.equal((await shop.call('POST /events', order('early'))).status, 201);
+  await eventually('the problem', isUndelivered);
+  await using nats = await shop.login();
+  await assert.rejects(nats.request('colonnade.publish.v1.shop', JSON.stringify(order('unheard'))));
+  assert.deepEqual((await shop.call('POST /events/next', {})).items, []);
+});
+
+test('the events role accepts, counts and delivers events, and serves nothing else', async () => {
+  const api = await stack.startApi({ API_ROLE: 'events' });
+  const outside = outsideOf({ ...stack, api });
+  const call = outside.as(shop.token);
+  await eventually('all groups', async () => /delivery_groups\S* 8\n/u.test(await readMetrics(api)));
+  for (let batch = 0; batch < 20; batch += 1) {
+    const { status, text } = await call(
+      'POST /events',
+      Array.from({ length: 100 }, (_, n) => order(`${batch}-${n}`)),
+    );
+    assert.equal(status, 201, text);
+  }
+  const wrong = { id: 'wrong', type: 'order', data: {} };
+  assert.equal((await call('POST /events', wrong)).status, 422);
+  await using nats = await shop.login();
+  for (const event of [order('over-nats'), wrong])
+    await nats.request('colonnade.publish.v1.shop', JSON.stringify(event), { timeout: 60_000 });
+  assert.equal((await shop.receive(2002)).length, 2002);
+  assert.equal((await call('POST /events/next', {})).status, 200);
+
+  const metrics = await readMetrics(api);
+  assert.match(metrics, /events_published_total\{publisher="shop".*\} 2001\n/u);
+  assert.match(metrics, /events_refused_total\{publisher="shop",reason="unprocessable".*\} 2\n/u);
+  const { status, detail } = await outside.admin('GET /masters');
+  assert.equal(status, 404);
+  assert.match(detail, /API_ROLE=events/u);
+  await eventually('the problem to end', async () => !(await isUndelivered()));
+});
+
+test('with the example policy, only the refused publish has an audit record', async () => {
+  const records = await eventually('the refusal', async () => {
+    const lines = (await readFile(stack.auditLog, 'utf8'))
+      .split('\n')
+      .filter((line) => line.includes('"requestURI":"/events'));
+    return lines.some((line) => line.includes('"wrong"')) && lines.map((line) => JSON.parse(line));
+  });
+  assert.deepEqual(
+    records.map(({ objectRef, responseStatus }) => [objectRef.namespace, responseStatus?.code]),
+    [['shop', 422]],
+  );
+});
