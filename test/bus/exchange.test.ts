@@ -121,7 +121,7 @@ test('copying a page again after a crash adds only its new events, in order', as
   await inbox.prepare('first');
   const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
   const events = ids.map((id) => ({ id, payload: id }));
-  await inbox.writePosition('a note is not an event');
+  await (await inbox.openPosition()).write('a note is not an event');
   assert.equal(await inbox.readOldestAtMs(), undefined);
   await inbox.put(events.slice(0, 30));
   const oldestAtMs = await inbox.readOldestAtMs();

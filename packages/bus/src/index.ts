@@ -34,7 +34,7 @@ export { EXCHANGE_PINGS, SERVER_PINGS } from './pings.ts';
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
-export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
+export { FIRST_CREATED, type StoredMessage, type StreamEnds, type StreamSize } from './read-stream.ts';
 export { judgeVersion } from './requirements/server.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
 export { withIdentityCheck } from './server-identity.ts';

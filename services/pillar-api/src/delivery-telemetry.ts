@@ -8,6 +8,16 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     'Errors while delivering events to subscribers',
     ['kind'],
   );
+  const delivered = metrics.counter('api_events_delivered_total', "Events put into a subscriber's inbox", [
+    'subscriber',
+  ]);
+  const dead = metrics.counter('api_events_dead_total', "Events that became a subscriber's dead letters", [
+    'subscriber',
+  ]);
+  const groups = metrics.gauge(
+    'api_delivery_groups',
+    'Groups of subscribers that this process serves, out of eight',
+  );
   const warn = (kind: string, fields: object, text: string, count = 1) => {
     faults.inc({ kind }, count);
     logger.warn(fields, text);
@@ -22,8 +32,19 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
       metrics.flow('inbox', subscriber).dropped(missed ?? 1, cause);
       warn('gap', { subscriber, stream, missed }, 'events were lost before they reached an inbox');
     },
-    deadLettered: (subscriber: string, count: number) =>
-      warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
+    countGroup(): Disposable {
+      groups.inc();
+      return { [Symbol.dispose]: () => groups.dec() };
+    },
+    /** Starts a subscriber's series at zero, so that `rate` sees its first event. */
+    serving(subscriber: string) {
+      for (const counter of [delivered, dead]) counter.inc({ subscriber }, 0);
+    },
+    delivered: (subscriber: string, count: number) => delivered.inc({ subscriber }, count),
+    deadLettered(subscriber: string, count: number) {
+      dead.inc({ subscriber }, count);
+      warn('dead_letter', { subscriber, count }, 'events became dead letters', count);
+    },
     webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>
       warn('webhook', { subscriber, eventId, attempt, why }, 'a webhook did not accept an event'),
     loginRefused: (user: string, why: string) => logger.info({ user, why }, 'login to the exchange refused'),

@@ -3,8 +3,7 @@
 import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { untilAborted } from '@colonnade/service-kit';
-import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import type { JobTable } from '@colonnade/service-kit/jobs';
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
@@ -21,14 +20,8 @@ import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { StateEvidence } from './minions/states/evidence.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
-import {
-  createWorkers,
-  type Delivery,
-  type DeliveryParts,
-  disconnectRevoked,
-  openDelivery,
-} from './subscriptions/deliver.ts';
 import type { Subscriptions } from './subscriptions/exchange.ts';
+import { deliveryJob, reportDelivery } from './subscriptions/job.ts';
 import type { TaskStates } from './tasks/task-states.ts';
 import type { Events } from './telemetry.ts';
 
@@ -149,14 +142,7 @@ export function pillarApiJobs(parts: JobParts) {
       run: subscriptions.heartbeat,
       logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
     },
-    // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
-    deliverEvents: {
-      everyMs: 1000,
-      when: () => subscriptions.deliveryParts() !== undefined,
-      lease: leases.delivery,
-      run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
-      ...reportDelivery(events.delivery),
-    },
+    deliverEvents: deliveryJob(subscriptions, leases.delivery, events.delivery),
     // Runs until the token is registered.
     registerNewAdmin: {
       run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
@@ -222,50 +208,4 @@ export function pillarApiJobs(parts: JobParts) {
       logFailure: (error) => events.jobFailed('sweepImports', error),
     },
   } satisfies JobTable;
-}
-
-/** Runs the jobs of the process that holds the `deliver-events` lease, plus one job per subscriber. */
-async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise<void> {
-  const whileConnected = { everyMs: 1000, when: () => parts.exchange.isConnected() };
-  const workers = createWorkers(parts, (subscriber, readEnds) =>
-    startJob({
-      ...whileConnected,
-      run: async (round) => serveSubscriber(await openDelivery(parts, subscriber, readEnds), round.signal),
-      ...reportDelivery(parts.telemetry, subscriber.service),
-      flow: parts.telemetry.flow('inbox', subscriber.service),
-    }),
-  );
-  const report = reportDelivery(parts.telemetry);
-  await using _jobs = startJobs(
-    {
-      matchWorkers: { ...whileConnected, run: workers.match, ...report },
-      disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
-    },
-    parts.telemetry,
-  );
-  await untilAborted(signal);
-  // Stop the subscribers' jobs first, because another process may already hold the lease.
-  await workers[Symbol.asyncDispose]();
-}
-
-/** Runs the jobs of one subscriber. They share an inbox, so they fail and restart together. */
-function serveSubscriber(delivery: Delivery, signal: AbortSignal): Promise<void> {
-  return runTogether(
-    {
-      fillInbox: { everyMs: 100, run: delivery.fillInbox },
-      moveDeadLetters: { everyMs: 1000, run: delivery.moveDeadLetters },
-      postToWebhook: { run: (round) => delivery.postToWebhook(round.signal) },
-    },
-    signal,
-  );
-}
-
-function reportDelivery(
-  telemetry: Events['delivery'],
-  subscriber?: string,
-): Pick<Job, 'countFailure' | 'logFailure'> {
-  return {
-    countFailure: () => telemetry.countFailure(),
-    logFailure: (error) => telemetry.failed(error, subscriber),
-  };
 }

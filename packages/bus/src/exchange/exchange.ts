@@ -25,6 +25,7 @@ import {
   prepareInbox,
 } from './inbox.ts';
 import { inboxLetters } from './inbox-letters.ts';
+import { watchInboxes } from './inbox-news.ts';
 import { type OwnAccount, userOf } from './keys.ts';
 import { passOnDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
@@ -69,7 +70,8 @@ export async function connectExchange(options: ExchangeOptions) {
   const publications = whileFit(connection, () => servePublications(connection, options.take));
   passOnDelayedNaks(connection);
   whileFit(auth, () => serveLogins(auth, options.key, options.admit));
-  const heartbeat = watchPeers({ connection, auth, system }, options.logger);
+  const watchInbox = watchInboxes(connection);
+  const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection.flush(), auth.flush()]);
   const opened = opening.move();
   return {
@@ -78,6 +80,7 @@ export async function connectExchange(options: ExchangeOptions) {
      * Call this every `HEARTBEAT_MS`. After the first call, other instances disconnect this one if its heartbeats stop.
      */
     heartbeat,
+    joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     stopTaking: (): Promise<void> =>
       within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch((err: unknown) => {
@@ -94,6 +97,7 @@ export async function connectExchange(options: ExchangeOptions) {
         ...inboxWriter(place),
         ...inboxReader(place),
         ...inboxLetters(place, options),
+        watch: watchInbox.bind(undefined, service),
         prepare: (subscription: string) => prepareInbox(place, subscription, options),
         delete: () => deleteInbox(place),
       };

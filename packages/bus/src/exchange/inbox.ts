@@ -1,6 +1,8 @@
+import { addAbortListener } from 'node:events';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { within } from '@colonnade/service-kit/scheduling';
 import { AckPolicy, type JetStreamManager, RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
-import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
+import { headers, type NatsConnection, nanos, type Subscription } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
 import { describeForeign } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
@@ -20,6 +22,7 @@ export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array
 export type InboxPlace = ReturnType<typeof placeOfInbox>;
 
 const ANSWER_MS = 3000;
+const DRAIN_MS = 1000;
 /** The server's error code when another process has just created the stream. */
 const NAME_IN_USE = 10058;
 
@@ -106,12 +109,13 @@ export async function prepareInbox(
 
 /** The operations that pillar-api uses to fill an inbox. */
 export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
-  const readNote = async (subject: string) =>
-    (await manager.streams.getMessage(stream, { last_by_subj: subject }))?.string();
-  const writeNote = async (subject: string, text: string) => {
+  const findNote = (subject: string) => manager.streams.getMessage(stream, { last_by_subj: subject });
+  const readNote = async (subject: string) => (await findNote(subject))?.string();
+  const writeNote = async (subject: string, text: string, replacedSeq?: number) => {
     const replacing = headers();
     replacing.set('Nats-Rollup', 'sub');
-    await client.publish(subject, text, { headers: replacing });
+    if (replacedSeq !== undefined) replacing.set('Nats-Expected-Last-Subject-Sequence', String(replacedSeq));
+    return (await client.publish(subject, text, { headers: replacing })).seq;
   };
   return {
     /**
@@ -138,22 +142,51 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */
     put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
     readPosition: () => readNote(subjects.position),
-    writePosition: (text: string) => writeNote(subjects.position, text),
+    /** Reads the position in order to move it. The server refuses `write` once anyone else has written one. */
+    async openPosition() {
+      const found = await findNote(subjects.position);
+      let seq = found?.seq ?? 0;
+      return {
+        text: found?.string(),
+        async write(text: string): Promise<void> {
+          seq = await writeNote(subjects.position, text, seq);
+        },
+      };
+    },
     readWebhookState: () => readNote(subjects.webhook),
-    writeWebhookState: (text: string) => writeNote(subjects.webhook, text),
+    writeWebhookState: async (text: string) => void (await writeNote(subjects.webhook, text)),
   };
+}
+
+const seqOf = (receipt: string): number => Number(receipt.split('.')[1]);
+
+/** Draining needs an answer from the server. Without one, the subscription is simply closed. */
+function drainBriefly(answers: Subscription): Promise<void> {
+  return within(answers.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => answers.unsubscribe());
 }
 
 /** The operations for subscribers that receive events over HTTP. */
 export function inboxReader({ connection, manager, stream, service, subjects }: InboxPlace) {
   const { next, ack } = subjectsOfService(service);
-  const fetch = async (batch: number, waitMs: number): Promise<InboxEvent[]> => {
+  /** The inbox is known to have delivered its events up to this one. */
+  let deliveredSeq = 0;
+  const giveBack = (events: readonly InboxEvent[]): void => {
+    for (const { receipt } of events) connection.publish(ack.replace('>', receipt), '-NAK');
+  };
+  const fetch = async (batch: number, waitMs: number, signal?: AbortSignal): Promise<InboxEvent[]> => {
+    if (signal?.aborted) return [];
     const request = JSON.stringify(
       waitMs === 0 ? { batch, no_wait: true } : { batch, expires: nanos(waitMs) },
     );
     const reply = `_INBOX.pillar-api.${crypto.randomUUID()}`;
     const answers = connection.subscribe(reply, { max: batch });
-    const late = setTimeout(() => answers.unsubscribe(), waitMs + ANSWER_MS).unref();
+    let isLate = false;
+    using _timer = setTimeout(() => {
+      isLate = true;
+      answers.unsubscribe();
+    }, waitMs + ANSWER_MS).unref();
+    // The server drops a pull that nobody listens to. Draining still receives an event that is already on its way.
+    using _canceling = signal && addAbortListener(signal, () => void drainBriefly(answers));
     connection.publish(next, request, { reply });
     const events: InboxEvent[] = [];
     for await (const message of answers) {
@@ -162,15 +195,19 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
       const numbers = message.reply.split('.').slice(-5);
       events.push({ receipt: numbers.join('.'), attempt: Number(numbers[0]), payload: message.data });
     }
-    clearTimeout(late);
+    if (isLate && waitMs === 0 && events.length === 0) throw new Error('the inbox does not answer');
+    deliveredSeq = Math.max(deliveredSeq, ...events.map(({ receipt }) => seqOf(receipt)));
+    if (signal?.aborted) giveBack(events.splice(0));
     return events;
   };
   return {
-    /** Takes the events that are due, or waits up to `waitMs` for the next one. */
-    async take(limit: number, waitMs: number) {
-      const due = await fetch(limit, 0);
-      return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
+    /** Takes the events that are due, or waits up to `waitMs` for the next one. Takes none once `signal` aborts. */
+    async take(limit: number, waitMs: number, signal?: AbortSignal) {
+      const due = await fetch(limit, 0, signal);
+      return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs, signal);
     },
+    /** Makes events that never reached the subscriber due again at once. The server still counts the attempt. */
+    giveBack,
     /** Reads the first event after `afterSeq` that was delivered but not acknowledged, without using up an attempt. */
     async peekUnacknowledged(afterSeq: number) {
       const { delivered } = await manager.consumers.info(stream, service);
@@ -190,11 +227,11 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
      * never confirm them.
      */
     async acknowledge(receipts: readonly string[]) {
-      const { delivered } = await manager.consumers.info(stream, service);
-      const known = receipts.filter((receipt) => {
-        const seq = Number(receipt.split('.')[1]);
-        return seq >= 1 && seq <= delivered.stream_seq;
-      });
+      if (receipts.some((receipt) => seqOf(receipt) > deliveredSeq)) {
+        const { delivered } = await manager.consumers.info(stream, service);
+        deliveredSeq = Math.max(deliveredSeq, delivered.stream_seq);
+      }
+      const known = receipts.filter((receipt) => seqOf(receipt) >= 1 && seqOf(receipt) <= deliveredSeq);
       await Promise.all(
         known.map((receipt) => connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS })),
       );

@@ -16,26 +16,44 @@ export const HEARTBEAT_MS = 1000;
 const MAX_MISSED = (PINGS.everyMs * PINGS.unanswered) / HEARTBEAT_MS;
 
 /** Lists one instance's connections. A server never reuses a client id, and gets a new id when it restarts. */
-type Heartbeat = { from: string; connections: { server: string; cid: number }[] };
+type Heartbeat = { from: string; connections: { server: string; cid: number }[]; delivers?: boolean };
 type Connections = Record<'connection' | 'auth' | 'system', NatsConnection>;
 
-/**
- * Returns a function to call every `HEARTBEAT_MS`. The function announces this instance's connections, and asks the
- * exchange to close any that another instance has stopped announcing. If that instance was merely slow, it reconnects.
- */
-export function watchPeers({ connection, auth, system }: Connections, logger: BusLogger): () => void {
+type Peers = {
+  /**
+   * Announces this instance's connections, and asks the exchange to close any that another instance has stopped
+   * announcing. If that instance was merely slow, it reconnects.
+   */
+  heartbeat(): void;
+  /**
+   * Counts this instance among those that deliver events, until the result is disposed of. Turns are numbered from zero
+   * and dealt out evenly. Instances can briefly disagree about them, so a turn does not replace a lease.
+   */
+  joinDeliverers(): Disposable & { isOurTurn(turn: number): boolean };
+};
+
+export function watchPeers({ connection, auth, system }: Connections, logger: BusLogger): Peers {
   const self = crypto.randomUUID();
   const peers = new Map<string, { server: string; cid: number; missed: number }>();
+  /** The other instances that deliver events, with the number of heartbeats that each has missed. */
+  const deliverers = new Map<string, number>();
+  let isDelivering = false;
   let heardSelf = false;
   connection.subscribe(SUBJECT, {
     callback(error, message) {
       if (error !== null) return;
-      const { from, connections } = message.json<Heartbeat>();
+      const { from, connections, delivers } = message.json<Heartbeat>();
+      if (delivers && from !== self) deliverers.set(from, 0);
+      else deliverers.delete(from);
       if (from === self) heardSelf = true;
       else for (const one of connections) peers.set(`${one.server} ${one.cid}`, { ...one, missed: 0 });
     },
   });
   const dropSilent = (): void => {
+    for (const [from, missed] of deliverers) {
+      if (missed < MAX_MISSED) deliverers.set(from, missed + 1);
+      else deliverers.delete(from);
+    }
     for (const [key, peer] of peers) {
       peer.missed += 1;
       if (peer.missed <= MAX_MISSED + 1) continue;
@@ -48,14 +66,28 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
       );
     }
   };
-  return () => {
-    // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
-    // off.
-    if (heardSelf) dropSilent();
-    heardSelf = false;
+  const announce = (delivers: boolean): void => {
+    isDelivering = delivers;
+    if (connection.isClosed()) return;
     const connections = [connection, auth].flatMap(({ info }) =>
       info === undefined ? [] : [{ server: info.server_id, cid: info.client_id }],
     );
-    connection.publish(SUBJECT, JSON.stringify({ from: self, connections } satisfies Heartbeat));
+    connection.publish(SUBJECT, JSON.stringify({ from: self, connections, delivers } satisfies Heartbeat));
+  };
+  return {
+    heartbeat() {
+      // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
+      // off.
+      if (heardSelf) dropSilent();
+      heardSelf = false;
+      announce(isDelivering);
+    },
+    joinDeliverers() {
+      announce(true);
+      return {
+        isOurTurn: (turn) => [self, ...deliverers.keys()].sort()[turn % (deliverers.size + 1)] === self,
+        [Symbol.dispose]: () => announce(false),
+      };
+    },
   };
 }

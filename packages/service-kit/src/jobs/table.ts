@@ -31,16 +31,19 @@ export function startJobs<Table extends JobTable>(
 
 /**
  * Runs interdependent jobs as one round of another job. They all stop when the signal aborts or any of them fails.
+ * @param onStarted gets the jobs, in order to wake them
  * @throws the first failure, after all of them have stopped
  */
-export async function runTogether(
-  table: Readonly<Record<string, Omit<Job, 'logFailure'>>>,
+export async function runTogether<Name extends string>(
+  table: Readonly<Record<Name, Omit<Job, 'logFailure'>>>,
   signal: AbortSignal,
+  onStarted?: (jobs: Readonly<Record<Name, RunningJob>>) => void,
 ): Promise<void> {
   const failed = new AbortController();
   const logFailure = (error: unknown): void => failed.abort(error);
-  const jobs = Object.entries(table).map(([name, job]) => [name, { ...job, logFailure }] as const);
-  await using _running = startJobs(Object.fromEntries(jobs));
+  const jobs = Object.entries<Job>(table).map(([name, job]) => [name, { ...job, logFailure }] as const);
+  await using running = startJobs(Object.fromEntries<Job>(jobs) as Record<Name, Job>);
+  onStarted?.(running);
   await untilAborted(AbortSignal.any([signal, failed.signal]));
   failed.signal.throwIfAborted();
 }

@@ -11,6 +11,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { watchHangUp } from '../http/hang-up.ts';
 import { implement, type Route } from '../http/route.ts';
 import { callingService } from '../service-events/accept.ts';
 import { publishRoute } from '../service-events/over-http.ts';
@@ -77,13 +78,22 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
   const subscriberFor = async (principal: Principal) =>
     requireSubscriber((await callingService(estate, principal)).service);
   return [
-    implement('POST /events/next', async ({ principal, body: { limit = 10, wait_s: waitS = 0 } = {} }) => {
+    implement('POST /events/next', async ({ principal, body = {} }, reply) => {
+      const { limit = 10, wait_s: waitS = 0 } = body;
       const subscriber = await subscriberFor(principal);
       if (subscriber.wants.webhook !== undefined)
         throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
-      const events = await subscriptions.withInbox(subscriber, (inbox) => inbox.take(limit, waitS * 1000));
-      // Check again, because the host may have been revoked during the wait.
-      await subscriberFor(principal);
+      const hungUp = watchHangUp(reply);
+      const events = await subscriptions.withInbox(subscriber, async (inbox) => {
+        const taken = await inbox.take(limit, waitS * 1000, hungUp);
+        // Check again, because the host may have been revoked during the wait.
+        await subscriberFor(principal).catch((thrown) => {
+          inbox.giveBack(taken);
+          throw thrown;
+        });
+        if (hungUp.aborted) inbox.giveBack(taken.splice(0));
+        return taken;
+      });
       return {
         body: {
           items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),

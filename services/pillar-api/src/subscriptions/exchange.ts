@@ -19,6 +19,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import type { Health, Logger } from '@colonnade/service-kit';
 import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
 import type { Kms } from '../kms/kms.ts';
 import { createIntake } from '../service-events/intake.ts';
@@ -26,6 +27,7 @@ import { type IntakeParts, intakeSteps } from '../service-events/over-nats.ts';
 import type { Events } from '../telemetry.ts';
 import type { DeliveryParts } from './deliver.ts';
 import { readInboxReaders } from './readers.ts';
+import { trackReadyInboxes } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
@@ -48,6 +50,7 @@ type ExchangeParts = IntakeParts & {
 export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
 const LOGIN_MS = 4000;
+const LAST_WRITES_MS = 2000;
 export const ADD_EXCHANGE =
   'set "exchange: true" in colonnade.yaml, or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
@@ -58,6 +61,7 @@ export const ADD_EXCHANGE =
 export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
   const access = readAccess(config);
   const link: Link = {};
+  const useInbox = trackReadyInboxes();
   const intake = createIntake(intakeSteps(parts, config.requestBudgetMs));
   const requireAccess = () => {
     if (access !== undefined) return access;
@@ -122,27 +126,29 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
      * Runs `work` on a subscriber's inbox, creating the inbox if necessary.
      * @throws ColonnadeError `bus_unavailable`
      */
-    async withInbox<T>({ service, id }: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
+    async withInbox<T>(subscriber: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
       requireAccess();
-      return await withExchange(link, async (exchange) => {
-        const inbox = exchange.inboxOf(service);
-        const [fill] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]).catch(() => []);
-        if (fill?.subscription !== id) await inbox.prepare(id);
-        return await work(inbox);
-      });
+      return await withExchange(link, (exchange) => useInbox(exchange, subscriber, work));
+    },
+    /** Makes disposal wait briefly for the delivery of events to end, so that it can store its positions. */
+    closeAfter(delivering: Promise<void>): Promise<void> {
+      link.delivered = Promise.allSettled([delivering]);
+      return delivering;
     },
     secretOf: (subscriber: Subscriber) =>
       `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
       await using exchange = await link.connecting?.catch(() => undefined);
+      const delivered = Promise.race([link.delivered, pause(LAST_WRITES_MS, undefined, { ref: false })]);
       await exchange?.stopTaking();
       await intake[Symbol.asyncDispose]();
+      if (exchange?.isConnected()) await delivered;
     },
   };
 }
 
 type Access = { servers: string; key: string };
-type Link = { connecting?: Promise<Exchange>; exchange?: Exchange };
+type Link = { connecting?: Promise<Exchange>; exchange?: Exchange; delivered?: Promise<unknown> };
 
 function connected({ exchange }: Link): Exchange {
   if (exchange?.isConnected()) return exchange;

@@ -1,143 +1,176 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Bus, Inbox, StoredMessage, StreamEnds } from '@colonnade/bus';
-import { LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { Inbox, StoredMessage, StreamSize } from '@colonnade/bus';
+import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { NextRound, Round } from '@colonnade/service-kit/jobs';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { orderedText } from '@colonnade/value';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
+import { openBookmark } from './bookmark.ts';
 import { type BranchParts, readBranches } from './branches.ts';
-import {
-  countPage,
-  DOUBT_MS,
-  lookedUntil,
-  looksReplaced,
-  readProgress,
-  type Stretch,
-  takePage,
-  writeProgress,
-} from './position.ts';
-import { selectEvents } from './select.ts';
-import { type Source, type Subscriber, subscriberOf } from './subscriber.ts';
+import { type Fill, trackRoom } from './inbox-room.ts';
+import { type PageBus, readPage } from './pages.ts';
+import { countPage, DOUBT_MS, lookedUntil, looksReplaced, takePage } from './position.ts';
+import { bytesOfPage, type Run, type Scan, type Scanned } from './scan.ts';
+import { matchSubjects, selectEvents } from './select.ts';
+import { SOURCES, type Source, type Subscriber } from './subscriber.ts';
 
 export type FeedParts = BranchParts & {
-  bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
-  store: Pick<EstateStore, 'getService'>;
+  bus: PageBus;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
   inboxEvents: number;
 };
 
-export function roomIn(
-  { events, dead, bytes }: Awaited<ReturnType<Inbox['readFill']>>,
-  inboxEvents: number,
-): number {
-  return bytes >= LIMITS.inboxBytes ? 0 : Math.max(0, inboxEvents - events - dead);
-}
+type Feed = {
+  /**
+   * Moves past a run that has nothing for this subscriber, without any I/O.
+   * @returns whether the job must be woken
+   */
+  notice(source: Source, run: Run | undefined): boolean;
+  /** Runs one round of the job, which copies a page of each stream. */
+  fill(): Promise<NextRound>;
+  /** Stores the position, after the job has stopped. */
+  store(): Promise<void>;
+};
+
+/** How often a feed tries again while it cannot move, usually because its inbox is full. */
+const RETRY_MS = 100;
 
 /**
  * Copies events from Colonnade's streams into one inbox. While the inbox is full, its events are only counted and stay
  * in the streams. The position is stored after the events, so a crash can repeat events but never loses any.
- * @returns a function that copies one page of a stream and reports whether it made progress
+ * @param round its signal must abort before the scan passes a change of the subscription
  */
 export async function openFeed(
-  { bus, store, telemetry, inboxEvents }: FeedParts,
+  { bus, store, scan, telemetry, inboxEvents }: FeedParts & { scan: Pick<Scan, 'scanned'> },
   subscriber: Subscriber,
-  inbox: Inbox,
-  incarnation: string | undefined,
-) {
-  const { service, id } = subscriber;
-  const progress = await readProgress(inbox, subscriber, incarnation);
+  { inbox, fill }: { inbox: Inbox; fill: Fill },
+  { signal, checkLease }: Round,
+): Promise<Feed> {
+  const { service, id, wants } = subscriber;
+  const bookmark = await openBookmark(inbox, subscriber, fill.incarnation);
+  const { progress } = bookmark;
   const { position, backlog } = progress;
-  const advance = async (source: Source, seq: number, atMs: number, stretches: Stretch[] = []) => {
-    position[source] = { seq, atMs: Math.max(atMs, position[source].atMs) };
-    backlog[source] = stretches;
-    await writeProgress(inbox, progress, incarnation);
+  const inboxRoom = trackRoom(inbox, fill, inboxEvents);
+  const matches = matchSubjects(wants.events);
+  const isWanted = (source: Source) =>
+    wants.events.some((one) => one.includes(':') === (source === SERVICE_EVENTS_STREAM));
+  const isBehind = (source: Source) => position[source].seq < (scan.scanned(source)?.ends.lastSeq ?? 0);
+
+  const select = async (source: Source, page: readonly StoredMessage[]) => {
+    const matching = page.filter(({ subject }) => matches(subject));
+    if (matching.length === 0) return [];
+    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
+    const branchOf = needsTree ? await readBranches({ bus, store }, position[source].seq) : () => [];
+    return selectEvents(wants, matching, branchOf).map(({ message, event }) => ({
+      id: `${source}.${message.seq}.${message.storedAtMs}`,
+      payload: orderedText(event),
+    }));
+  };
+  const put = async (source: Source, missed: number | null, events: { id: string; payload: string }[]) => {
+    if (missed === 0 && events.length === 0) return;
+    signal.throwIfAborted();
+    checkLease();
+    const { atMs, seq } = position[source];
+    if (missed !== 0) telemetry.gap(service, source, missed);
+    const all =
+      missed === 0 ? events : [gapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed), ...events];
+    await inbox.put(all);
+    inboxRoom.use(all);
+    telemetry.delivered(service, events.length);
+  };
+  const countAhead = async (source: Source, { ends, pages }: Scanned) => {
+    const afterSeq = lookedUntil(progress, source);
+    const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
+    if (untilSeq === afterSeq) return false;
+    const stretches = countPage(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
+    const seq = stretches.length > 0 ? position[source].seq : untilSeq;
+    bookmark.move(source, { seq, atMs: ends.createdMs, stretches });
     return true;
   };
-  const gapIn = (source: Source, missed: number | null) => {
-    if (missed === 0) return [];
-    telemetry.gap(service, source, missed);
-    return [gapEvent(`${id}.${source}.${position[source].atMs}.${position[source].seq}`, source, missed)];
-  };
-  const countAhead = async (source: Source, ends: StreamEnds, { events }: Subscription) => {
-    const afterSeq = lookedUntil(progress, source);
-    if (afterSeq >= ends.lastSeq) return false;
-    const { page, untilSeq } = await readPage(bus, source, afterSeq, ends.lastSeq, LIMITS.pageRows);
-    if (untilSeq === afterSeq) return false;
-    const stretches = countPage(backlog[source] ?? [], events, page, { afterSeq, untilSeq });
-    return await advance(
-      source,
-      stretches.length > 0 ? position[source].seq : untilSeq,
-      ends.createdMs,
-      stretches,
-    );
-  };
-  const copy = async (source: Source, ends: StreamEnds, wants: Subscription, room: number) => {
+  const copy = async (source: Source, { ends, pages }: Scanned, room: number) => {
     const { seq } = position[source];
     const [first, ...later] = backlog[source] ?? [];
-    const endSeq = first?.untilSeq ?? ends.lastSeq;
-    const { page, untilSeq } = await readPage(bus, source, seq, endSeq, Math.min(room, LIMITS.pageRows));
+    const range = {
+      afterSeq: seq,
+      endSeq: first?.untilSeq ?? ends.lastSeq,
+      limit: Math.min(room, LIMITS.pageRows),
+    };
+    // No other feed needs the pages of a backlog.
+    const { page, untilSeq } = await (first ? readPage(bus, source, range) : pages.read(range));
     if (untilSeq === seq) return false;
     const { left, missed } = first
       ? takePage([first, ...later], page, untilSeq)
       : { left: [], missed: untilSeq - seq - page.length };
-    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const branchOf = needsTree ? await readBranches({ bus, store }, seq) : () => [];
-    const events = selectEvents(wants, page, branchOf).map(({ message, event }) => ({
-      id: `${source}.${message.seq}.${message.storedAtMs}`,
-      payload: orderedText(event),
-    }));
-    await inbox.put([...gapIn(source, missed), ...events]);
-    return await advance(source, untilSeq, page.at(-1)?.storedAtMs ?? ends.createdMs, left);
+    const events = await select(source, page);
+    await put(source, missed, events);
+    const isRoutine = first === undefined && missed === 0 && events.length < room;
+    bookmark.move(source, {
+      seq: untilSeq,
+      atMs: page.at(-1)?.storedAtMs ?? ends.createdMs,
+      stretches: left,
+      share: isRoutine ? shareOf(bytesOfPage(page), ends) : undefined,
+      hasDelivered: events.length > 0,
+    });
+    return true;
   };
-  return async (source: Source, ends: StreamEnds): Promise<boolean> => {
-    const isReplaced = looksReplaced(ends, progress, source);
-    // The stream info may be older than the position, or come from a newly elected leader, so check twice.
-    if (
-      isReplaced &&
-      !looksReplaced(await sleep(DOUBT_MS).then(() => bus.readStreamEnds(source)), progress, source)
-    )
-      return false;
-    if (!isReplaced && ends.lastSeq === position[source].seq) return false;
-    const [fill, record] = await Promise.all([inbox.readFill(), store.getService(service)]);
-    // Read the subscription after the stream's end position, so that events published after a subscription change are
-    // filtered by the new one.
-    const latest = record && subscriberOf(record);
-    if (latest?.id !== id || fill.incarnation !== incarnation) return false;
-    const { wants } = latest;
-    const isWanted = wants.events.some((one) => one.includes(':') === (source === SERVICE_EVENTS_STREAM));
-    if (!isWanted) return await advance(source, ends.lastSeq, ends.createdMs);
-    if (isReplaced) {
-      await inbox.put(gapIn(source, null));
-      return await advance(source, Math.max(0, ends.firstSeq - 1), ends.createdMs);
+  const restartIfReplaced = async (source: Source) => {
+    // The scan may be behind the position, and so may a newly elected leader, so ask twice more.
+    if (!looksReplaced(await bus.readStreamEnds(source), progress, source)) return false;
+    await pause(DOUBT_MS, signal);
+    signal.throwIfAborted();
+    const ends = await bus.readStreamEnds(source);
+    if (!looksReplaced(ends, progress, source)) return false;
+    if (isWanted(source)) await put(source, null, []);
+    bookmark.move(source, { seq: Math.max(0, ends.firstSeq - 1), atMs: ends.createdMs });
+    return true;
+  };
+  /** Returns whether the feed has moved. */
+  const step = async (source: Source): Promise<boolean> => {
+    const scanned = scan.scanned(source);
+    if (scanned === undefined || signal.aborted) return false;
+    const { lastSeq, createdMs } = scanned.ends;
+    if (looksReplaced(scanned.ends, progress, source)) return await restartIfReplaced(source);
+    if (!isBehind(source)) return false;
+    if (!isWanted(source)) {
+      bookmark.move(source, { seq: lastSeq, atMs: createdMs });
+      return true;
     }
-    const room = roomIn(fill, inboxEvents);
+    const room = await inboxRoom.find(Math.min(lastSeq - position[source].seq, LIMITS.pageRows));
     // A lagging inbox must keep counting its events, or it would prevent other services' events from being removed.
     const hasCounted =
-      (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, ends, wants));
-    return room === 0 ? hasCounted : await copy(source, ends, wants, room);
+      (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, scanned));
+    return room === 0 ? hasCounted : await copy(source, scanned, room);
+  };
+  return {
+    notice(source, run) {
+      const ends = scan.scanned(source)?.ends;
+      if (signal.aborted || ends === undefined) return false;
+      // The stream may have shrunk, which makes the unstored part a larger share of it.
+      if (run === undefined) bookmark.hurry();
+      if (run === undefined || looksReplaced(ends, progress, source)) return true;
+      // A feed with a backlog polls, unless it was waiting for the scan to reach it.
+      if (backlog[source]?.length) return position[source].seq >= run.afterSeq;
+      if (position[source].seq !== run.afterSeq || run.subjects.some(matches)) return true;
+      bookmark.move(source, { seq: run.untilSeq, atMs: run.atMs, share: shareOf(run.bytes, ends) });
+      return bookmark.isFarAhead();
+    },
+    async fill() {
+      let hasMoved = false;
+      for (const source of SOURCES) hasMoved = (await step(source)) || hasMoved;
+      if (signal.aborted) return;
+      const dueInMs = await bookmark.storeIfDue();
+      if (!SOURCES.some(isBehind)) return { pauseMs: dueInMs };
+      return hasMoved ? 'more' : { pauseMs: RETRY_MS };
+    },
+    async store() {
+      bookmark.hurry();
+      await bookmark.storeIfDue();
+    },
   };
 }
 
-/**
- * Reads up to `limit` events after `afterSeq` and up to `endSeq`. Any other events up to `untilSeq` have been removed.
- */
-async function readPage(
-  bus: FeedParts['bus'],
-  source: Source,
-  afterSeq: number,
-  endSeq: number,
-  limit: number,
-): Promise<{ page: StoredMessage[]; untilSeq: number }> {
-  const found = await bus.readStream(source, {
-    from: { afterSeq },
-    limit: Math.min(limit, endSeq - afterSeq),
-  });
-  const page = found.filter(({ seq }) => seq <= endSeq);
-  const last = found.at(-1);
-  if (last !== undefined) return { page, untilSeq: Math.min(last.seq, endSeq) };
-  // A lagging cluster member also returns nothing. Only the leader knows whether the events are really gone.
-  const { firstSeq } = await bus.readStreamEnds(source);
-  return { page, untilSeq: Math.min(endSeq, Math.max(afterSeq, firstSeq - 1)) };
+function shareOf(bytes: number, { maxBytes }: StreamSize): number {
+  return maxBytes > 0 ? bytes / maxBytes : 0;
 }
 
 /** @param missed the number of lost events of any type, or null if the whole stream was replaced */

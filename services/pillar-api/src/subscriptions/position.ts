@@ -30,20 +30,20 @@ export const DOUBT_MS = 2000;
  */
 export async function readProgress(
   inbox: Inbox,
-  { start }: Subscriber,
+  subscriber: Subscriber,
   incarnation: string | undefined,
 ): Promise<Progress> {
-  const kept = JSON.parse((await inbox.readPosition()) ?? '{}');
-  const { position, backlog = {} } = kept.incarnation === incarnation ? kept : { position: {} };
-  return { position: { ...start, ...position }, backlog };
+  return parseProgress(await inbox.readPosition(), subscriber, incarnation);
 }
 
-export function writeProgress(
-  inbox: Inbox,
-  progress: Progress,
+export function parseProgress(
+  text: string | undefined,
+  { start }: Subscriber,
   incarnation: string | undefined,
-): Promise<void> {
-  return inbox.writePosition(JSON.stringify({ incarnation, ...progress }));
+): Progress {
+  const kept = JSON.parse(text ?? '{}');
+  const { position, backlog = {} } = kept.incarnation === incarnation ? kept : { position: {} };
+  return { position: { ...start, ...position }, backlog };
 }
 
 /** Returns the sequence number of the last event that was copied, skipped or counted. */

@@ -13,8 +13,15 @@ export type PushParts = {
   telemetry: DeliveryTelemetry;
 };
 
-/** How long one read from the inbox waits for events. */
-const TAKE_MS = 1000;
+type Push = {
+  /** Runs one round of the job. */
+  post(signal: AbortSignal): Promise<NextRound>;
+  /** Stores the webhook's state, after the job has stopped. */
+  store(): Promise<void>;
+};
+
+/** How long one read from the inbox waits for events, unless something else is due sooner. */
+const TAKE_MS = 30_000;
 /**
  * How often to poll for events while webhook requests are in flight. The job cannot block then, because any response
  * may start a pause.
@@ -26,6 +33,8 @@ const BUSY_POLL_MS = 100;
 const PROLONG_MS = 500;
 /** The minimum interval between state writes, and the interval between reads during a pause. */
 const STATE_MS = 1000;
+/** The longest interval between state writes while a webhook keeps succeeding. Each write is synced to disk. */
+const SUCCESS_STATE_MS = 10_000;
 /**
  * After this long without a failure, the waiting events are posted again one by one until one fails. Their next
  * attempts may be hours away, so a repaired webhook would otherwise stay behind.
@@ -35,14 +44,13 @@ const CATCH_UP_MS = 45_000;
 /**
  * Posts an inbox's events to a webhook. Each request has its own slot, so one that hangs does not block the others. The
  * exchange redelivers any event that the webhook does not accept.
- * @returns a function that runs one round of the job
  */
 export async function openPush(
   { key, webhookOrigins, telemetry }: PushParts,
   subscriber: Subscriber,
   url: string,
   inbox: Inbox,
-): Promise<(signal: AbortSignal) => Promise<NextRound>> {
+): Promise<Push> {
   const { service } = subscriber;
   const secret = webhookSecret(key, subscriber);
   const open = new Map<InboxEvent, { ended: Promise<void>; prolongedMs: number }>();
@@ -61,10 +69,13 @@ export async function openPush(
       ...state,
       error: { why: toColonnadeError(thrown).message, atMs: Date.now() },
     });
-    return async () => {
-      telemetry.countFailure();
-      telemetry.failed(thrown, service);
-      return { pauseMs: 60_000 };
+    return {
+      async post() {
+        telemetry.countFailure();
+        telemetry.failed(thrown, service);
+        return { pauseMs: 60_000 };
+      },
+      async store() {},
     };
   }
 
@@ -87,6 +98,12 @@ export async function openPush(
     if (await inbox.deadLetterIfLast(event, why)) telemetry.deadLettered(service, 1);
   };
 
+  const successStateMs = SUCCESS_STATE_MS * (1 - Math.random() / 2);
+  const stateDueInMs = () => {
+    if (state === written.state) return Number.POSITIVE_INFINITY;
+    const isRoutine = state.error === written.state.error && written.state.failingSinceMs === undefined;
+    return written.atMs + (isRoutine ? successStateMs : STATE_MS) - performance.now();
+  };
   const shareState = async () => {
     const before = state;
     if (before === written.state) {
@@ -95,7 +112,7 @@ export async function openPush(
       if (state !== before) return;
       state = kept;
       written.state = kept;
-    } else if (isPaused(before) || performance.now() - written.atMs >= STATE_MS) {
+    } else if (isPaused(before) || stateDueInMs() <= 0) {
       await writeWebhookState(inbox, before);
       written = { state: before, atMs: performance.now() };
     }
@@ -110,12 +127,16 @@ export async function openPush(
 
   /** The position moves past an event that fails again, so that it cannot block the others. */
   let position = { seq: 0, atMs: 0 };
-  const findWaiting = async () => {
-    if (state.error === undefined || open.size > 0) return undefined;
+  const catchUpInMs = () => {
+    if (state.error === undefined) return Number.POSITIVE_INFINITY;
     // Count from the end of a pause, or an event that always causes one would leave no time for the others.
     const { error, pausedUntilMs = 0 } = state;
     const quietSinceMs = Math.max(error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0);
-    if (Date.now() - quietSinceMs < CATCH_UP_MS) return undefined;
+    return quietSinceMs + CATCH_UP_MS - Date.now();
+  };
+  const findWaiting = async () => {
+    const { error } = state;
+    if (error === undefined || open.size > 0 || catchUpInMs() > 0) return undefined;
     const mayStartOver = position.seq > 0 && error.atMs >= position.atMs;
     const next = await inbox.peekUnacknowledged(position.seq);
     const event = next ?? (mayStartOver ? await inbox.peekUnacknowledged(0) : undefined);
@@ -123,7 +144,7 @@ export async function openPush(
     return event;
   };
 
-  return async (signal) => {
+  const round = async (signal: AbortSignal): Promise<NextRound> => {
     if (faults.length > 0) throw faults.splice(0)[0];
     await shareState();
     for (const [event, request] of open) {
@@ -137,10 +158,18 @@ export async function openPush(
     // Prolonging this request would postpone the event's next regular attempt.
     if (waiting !== undefined) begin(waiting, signal, Number.POSITIVE_INFINITY);
     const room = waiting === undefined ? free : free - 1;
-    const events = room === 0 ? [] : await inbox.take(room, open.size === 0 ? TAKE_MS : 0);
+    const waitMs = Math.ceil(Math.max(STATE_MS, Math.min(TAKE_MS, stateDueInMs(), catchUpInMs())));
+    const events = room === 0 ? [] : await inbox.take(room, open.size === 0 ? waitMs : 0, signal);
     for (const event of events) begin(event, signal, performance.now());
     if (open.size > 0)
       await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(open.values(), ({ ended }) => ended)]);
     return 'more';
+  };
+  return {
+    post: round,
+    async store() {
+      // Setting a subscription ends a pause, and also stops this job, which must not bring the pause back.
+      if (state !== written.state && !isPaused(state)) await writeWebhookState(inbox, state);
+    },
   };
 }

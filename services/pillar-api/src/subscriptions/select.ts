@@ -25,6 +25,8 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   task: 'task',
 };
 
+const REMEMBERED_SUBJECTS = 1000;
+
 const zPlace = zPillarEventPlace.omit({ pillarenv: true });
 const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
 /**
@@ -48,6 +50,16 @@ export function mayWant(patterns: readonly string[], { subject }: Pick<StoredMes
   const { service, type } = eventNameOf(subject);
   const types = [type, ...((service === undefined && STANDS_FOR[type]) || [])];
   return types.some((one) => patterns.some((pattern) => matchesEvent(pattern, { service, type: one })));
+}
+
+/** Like `mayWant`, but remembers its answers, because every subscriber is asked about every subject. */
+export function matchSubjects(patterns: readonly string[]): (subject: string) => boolean {
+  const known = new Map<string, boolean>();
+  return (subject) => {
+    const answer = known.get(subject) ?? mayWant(patterns, { subject });
+    if (known.size < REMEMBERED_SUBJECTS) known.set(subject, answer);
+    return answer;
+  };
 }
 
 /** Selects the events that match a subscriber's patterns and that a viewer with its scope may see. */

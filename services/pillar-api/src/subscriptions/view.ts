@@ -1,6 +1,6 @@
 import type { Bus, Inbox } from '@colonnade/bus';
 import { viewTime } from '../estate/view-fields.ts';
-import { roomIn } from './feed.ts';
+import { roomIn } from './inbox-room.ts';
 import { type Progress, readProgress } from './position.ts';
 import { SOURCES, type Subscriber } from './subscriber.ts';
 import { isPaused, readWebhookState, type WebhookState } from './webhook-state.ts';

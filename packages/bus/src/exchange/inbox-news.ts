@@ -1,0 +1,42 @@
+import type { NatsConnection } from '@nats-io/transport-node';
+import { INBOX_PREFIX } from './config.ts';
+
+/**
+ * `exhausted` means that an event has run out of attempts. After `reset`, the inbox may have been replaced or may have
+ * forgotten its waiting pulls.
+ */
+type InboxNews = 'exhausted' | 'reset';
+type Listener = (news: InboxNews) => void;
+
+const ADVISORIES: Readonly<Record<string, InboxNews>> = {
+  'CONSUMER.MAX_DELIVERIES.*.*': 'exhausted',
+  'CONSUMER.LEADER_ELECTED.*.*': 'reset',
+  'CONSUMER.DELETED.*.*': 'reset',
+  'STREAM.DELETED.*': 'reset',
+};
+
+/**
+ * Follows the server's advisories, so that idle inboxes need no polling. An advisory can be lost, so listeners must
+ * still check now and then.
+ * @returns a function that adds a listener for one service's inbox
+ */
+export function watchInboxes(connection: NatsConnection): (service: string, hear: Listener) => Disposable {
+  const listeners = new Set<{ stream: string; hear: Listener }>();
+  for (const [advisory, news] of Object.entries(ADVISORIES))
+    connection.subscribe(`$JS.EVENT.ADVISORY.${advisory}`, {
+      callback(error, message) {
+        if (error !== null) return;
+        const about = message.subject.split('.')[5];
+        for (const { stream, hear } of listeners) if (stream === about) hear(news);
+      },
+    });
+  void (async () => {
+    for await (const { type } of connection.status())
+      if (type === 'disconnect' || type === 'reconnect') for (const { hear } of listeners) hear('reset');
+  })();
+  return (service, hear) => {
+    const listener = { stream: `${INBOX_PREFIX}${service}`, hear };
+    listeners.add(listener);
+    return { [Symbol.dispose]: () => void listeners.delete(listener) };
+  };
+}

@@ -1,0 +1,25 @@
+import { hash } from 'node:crypto';
+import type { LeaseTerms } from '@colonnade/service-kit/jobs';
+
+/** Releases share the groups' leases during an upgrade, so their number, names and members must not change. */
+export const GROUPS: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
+
+export function groupOf(service: string): number {
+  return hash('sha256', service, 'buffer').readUInt8() % GROUPS.length;
+}
+
+export function leaseOfGroup(delivery: LeaseTerms, group: number): LeaseTerms {
+  return { ...delivery, name: `${delivery.name}-${group}` };
+}
+
+/**
+ * Up to 0.5.0, the holder of the delivery lease serves every subscriber. Later releases keep such a process out by
+ * holding that lease together, under one name. None of them releases it, because the others may still be delivering.
+ */
+export function shareLease(delivery: LeaseTerms): LeaseTerms {
+  return {
+    ...delivery,
+    holder: 'delivery-groups',
+    store: { acquireLease: (...terms) => delivery.store.acquireLease(...terms), async releaseLease() {} },
+  };
+}

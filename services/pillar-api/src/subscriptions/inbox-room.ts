@@ -1,0 +1,42 @@
+import type { Inbox } from '@colonnade/bus';
+import { LIMITS } from '@colonnade/contracts';
+
+export type Fill = Awaited<ReturnType<Inbox['readFill']>>;
+
+type InboxRoom = {
+  /**
+   * Returns a number of events that certainly fit. It is exact if it is less than `needed`.
+   * @throws Error if the inbox was replaced
+   */
+  find(needed: number): Promise<number>;
+  use(events: readonly { payload: string }[]): void;
+};
+
+/** Allows for the subject and headers of a stored event. */
+const OVERHEAD_BYTES = 1024;
+
+export function roomIn({ events, dead, bytes }: Fill, inboxEvents: number): number {
+  return bytes >= LIMITS.inboxBytes ? 0 : Math.max(0, inboxEvents - events - dead);
+}
+
+/** @throws Error if the inbox was replaced since `before` */
+export async function rereadFill(inbox: Inbox, before: Fill): Promise<Fill> {
+  const fill = await inbox.readFill();
+  if (fill.incarnation !== before.incarnation) throw new Error('the inbox was lost');
+  return fill;
+}
+
+/** Only its feed fills an inbox, so the feed can keep count, and ask the exchange only when room seems short. */
+export function trackRoom(inbox: Inbox, first: Fill, inboxEvents: number): InboxRoom {
+  let fill = { ...first };
+  return {
+    async find(needed) {
+      if (roomIn(fill, inboxEvents) < needed) fill = await rereadFill(inbox, first);
+      return roomIn(fill, inboxEvents);
+    },
+    use(events) {
+      fill.events += events.length;
+      for (const { payload } of events) fill.bytes += Buffer.byteLength(payload) + OVERHEAD_BYTES;
+    },
+  };
+}

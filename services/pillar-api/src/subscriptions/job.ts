@@ -1,0 +1,108 @@
+import { type Job, type LeaseTerms, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { pause, untilAborted } from '@colonnade/service-kit/scheduling';
+import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
+import { type DeliveryParts, serveSubscriber } from './deliver.ts';
+import type { Subscriptions } from './exchange.ts';
+import { GROUPS, groupOf, leaseOfGroup, shareLease } from './groups.ts';
+import { type Roster, watchRoster } from './roster.ts';
+import { createScan } from './scan.ts';
+import { createWorkers, type Workers } from './workers.ts';
+
+/** How often a process checks which groups it should serve. */
+const BALANCE_MS = 1000;
+
+/** The job that delivers this process's share of the events. A round lasts as long as the lease is held. */
+export function deliveryJob(
+  subscriptions: Pick<Subscriptions, 'deliveryParts' | 'closeAfter'>,
+  lease: LeaseTerms,
+  telemetry: DeliveryTelemetry,
+): Job {
+  return {
+    everyMs: 1000,
+    when: () => subscriptions.deliveryParts() !== undefined,
+    lease: shareLease(lease),
+    run: ({ signal }) =>
+      subscriptions.closeAfter(deliverEvents(subscriptions.deliveryParts() as DeliveryParts, lease, signal)),
+    ...reportDelivery(telemetry),
+  };
+}
+
+export function reportDelivery(
+  telemetry: DeliveryTelemetry,
+  subscriber?: string,
+): Pick<Job, 'countFailure' | 'logFailure'> {
+  return {
+    countFailure: () => telemetry.countFailure(),
+    logFailure: (error) => telemetry.failed(error, subscriber),
+  };
+}
+
+async function deliverEvents(parts: DeliveryParts, lease: LeaseTerms, signal: AbortSignal): Promise<void> {
+  const { exchange, telemetry } = parts;
+  const whileConnected = { everyMs: 1000, when: () => exchange.isConnected(), ...reportDelivery(telemetry) };
+  const readRoster = watchRoster(parts.store);
+  const scan = createScan(parts.bus, async () => workers.match(await readRoster()));
+  const workers: Workers = createWorkers((subscriber, checkLease) =>
+    startJob({
+      ...whileConnected,
+      run: (round) => serveSubscriber({ ...parts, scan }, subscriber, { ...round, checkLease }),
+      ...reportDelivery(telemetry, subscriber.service),
+      flow: telemetry.flow('inbox', subscriber.service),
+    }),
+  );
+  using deliverers = exchange.joinDeliverers();
+  const holdGroup = (group: number): Job => {
+    const isOurs = () => exchange.isConnected() && deliverers.isOurTurn(group);
+    return {
+      everyMs: BALANCE_MS,
+      when: isOurs,
+      lease: leaseOfGroup(lease, group),
+      async run(round) {
+        // Opening an inbox for an outdated subscription would delete the current one.
+        workers.match(await readRoster());
+        using _counted = telemetry.countGroup();
+        await using _serving = workers.serve(group, round.checkLease);
+        while (isOurs() && !round.signal.aborted) await pause(BALANCE_MS, round.signal, { ref: false });
+      },
+      ...reportDelivery(telemetry),
+    };
+  };
+  await using _jobs = startJobs(
+    {
+      ...Object.fromEntries(GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
+      scanStreams: { ...whileConnected, everyMs: 100, backoff: { firstMs: 1000 }, run: scan.read },
+      matchWorkers: { ...whileConnected, run: () => matchWorkers(parts, workers, readRoster) },
+      // One process is enough for this.
+      disconnectRevoked: {
+        ...whileConnected,
+        run: async () => (workers.serves(0) ? disconnectRevoked(parts, await readRoster()) : undefined),
+      },
+    },
+    telemetry,
+  );
+  await untilAborted(signal);
+}
+
+/** Follows the subscriptions while no events arrive, and deletes the inboxes of those that have ended. */
+async function matchWorkers(
+  { exchange }: DeliveryParts,
+  workers: Workers,
+  readRoster: () => Promise<Roster>,
+): Promise<void> {
+  // List inboxes first, so that one created in between is not mistaken for a leftover.
+  const inboxes = await exchange.listInboxes();
+  const roster = await readRoster();
+  workers.match(roster);
+  for (const service of inboxes)
+    if (roster.get(service)?.subscription === undefined && workers.serves(groupOf(service)))
+      await exchange.inboxOf(service).delete();
+}
+
+/** Closes the connections of hosts whose enrollment was revoked. */
+async function disconnectRevoked({ exchange, store }: DeliveryParts, roster: Roster): Promise<void> {
+  await exchange.disconnect(async ({ service, enrolment }) => {
+    if (roster.get(service)?.enrolmentIds.includes(enrolment)) return false;
+    // The host may have enrolled since the roster was read.
+    return !(await store.getService(service))?.enrolmentIds.includes(enrolment);
+  });
+}

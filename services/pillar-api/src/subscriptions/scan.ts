@@ -1,0 +1,90 @@
+import type { StoredMessage, StreamSize } from '@colonnade/bus';
+import { LIMITS } from '@colonnade/contracts';
+import type { NextRound } from '@colonnade/service-kit/jobs';
+import { bytesOf } from '../service-events/usage.ts';
+import { type PageBus, type SharedPages, sharePages } from './pages.ts';
+import { SOURCES, type Source } from './subscriber.ts';
+
+/** A stream as far as it has been scanned, so `ends.lastSeq` may be behind the server's. No feed reads beyond it. */
+export type Scanned = { ends: StreamSize; pages: SharedPages };
+
+/** Summarizes a page from which no event is missing. */
+export type Run = { afterSeq: number; untilSeq: number; atMs: number; bytes: number; subjects: string[] };
+
+/** Gets no run if something happened that every feed must look at, such as a hole or a replaced stream. */
+type Listener = (source: Source, run: Run | undefined) => void;
+type Step = Scanned & { source: Source; run?: Run | undefined; hasMore?: boolean };
+
+export type Scan = {
+  /** Runs one round of the job, which reads a page of each stream. */
+  read(): Promise<NextRound>;
+  scanned(source: Source): Scanned | undefined;
+  listen(hear: Listener): Disposable;
+};
+
+/** The pause while events keep coming. A shorter one would deliver sooner, but in more and smaller pages. */
+const BUSY_PAUSE_MS = 40;
+
+/**
+ * Reads each stream once for all the subscribers of this process.
+ * @param stopOutdated stops the feeds whose subscriptions have changed
+ */
+export function createScan(bus: PageBus, stopOutdated: () => Promise<void>): Scan {
+  const streams = new Map<Source, Scanned>();
+  const listeners = new Set<Listener>();
+  return {
+    async read() {
+      if (listeners.size === 0) return streams.clear();
+      const found = await Promise.all(SOURCES.map((source) => readStep(bus, source, streams.get(source))));
+      const steps = found.filter((step) => step !== undefined);
+      if (steps.length === 0) return;
+      // Check after reading, so that an event published after a subscription changed is filtered by the new one.
+      await stopOutdated();
+      for (const { source, ends, pages, run } of steps) {
+        streams.set(source, { ends, pages });
+        for (const hear of listeners) hear(source, run);
+      }
+      return steps.some(({ hasMore }) => hasMore) ? 'more' : { pauseMs: BUSY_PAUSE_MS };
+    },
+    scanned: (source) => streams.get(source),
+    listen(hear) {
+      listeners.add(hear);
+      return { [Symbol.dispose]: () => void listeners.delete(hear) };
+    },
+  };
+}
+
+/** Returns undefined if the stream has not changed. */
+async function readStep(
+  bus: PageBus,
+  source: Source,
+  before: Scanned | undefined,
+): Promise<Step | undefined> {
+  before?.pages.dropOld();
+  const ends = await bus.readStreamEnds(source);
+  if (before === undefined || !continues(before.ends, ends))
+    return { source, ends, pages: sharePages(bus, source) };
+  const { pages } = before;
+  const afterSeq = before.ends.lastSeq;
+  const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
+  if (untilSeq === afterSeq) return undefined;
+  const run = runOf(page, afterSeq, untilSeq);
+  return { source, ends: { ...ends, lastSeq: untilSeq }, pages, run, hasMore: untilSeq < ends.lastSeq };
+}
+
+function continues(before: StreamSize, now: StreamSize): boolean {
+  return (
+    now.createdMs === before.createdMs && now.maxBytes === before.maxBytes && now.lastSeq >= before.lastSeq
+  );
+}
+
+function runOf(page: readonly StoredMessage[], afterSeq: number, untilSeq: number): Run | undefined {
+  const last = page.at(-1);
+  if (last === undefined || page.length < untilSeq - afterSeq) return undefined;
+  const subjects = [...new Set(page.map(({ subject }) => subject))];
+  return { afterSeq, untilSeq, atMs: last.storedAtMs, bytes: bytesOfPage(page), subjects };
+}
+
+export function bytesOfPage(page: readonly StoredMessage[]): number {
+  return page.reduce((sum, message) => sum + bytesOf(message), 0);
+}
