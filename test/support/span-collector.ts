@@ -9,6 +9,8 @@ type Span = {
   spanId: string;
   parentSpanId?: string;
   name: string;
+  traceState?: string;
+  attributes: { key: string; value: object }[];
   status: { code?: number };
 };
 type Export = {
@@ -72,4 +74,8 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
     },
     [Symbol.dispose]: () => server.close().closeAllConnections(),
   };
+}
+
+export function attributesOf({ attributes }: Span): Record<string, unknown> {
+  return Object.fromEntries(attributes.map(({ key, value }) => [key, Object.values(value)[0]]));
 }
