@@ -219,6 +219,12 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
   });
 
+  test("a publisher's trace reaches the subscriber while tracing is off", async () => {
+    const host = await echo('traced');
+    await host.call('POST /events', note('short'), { traceparent: TRACE, tracestate: 'a=b' });
+    assert.partialDeepStrictEqual(await host.receive(1), [{ traceparent: TRACE, tracestate: 'a=b' }]);
+  });
+
   test('a CloudEvent is not given data or a content type that it lacked, and questionable input gets a warning', async () => {
     const host = await echo('bare');
     const sent = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];

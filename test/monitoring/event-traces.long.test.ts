@@ -45,7 +45,9 @@ const poller = await register('poller', { subscription: { events } });
 const reader = await register('reader', { subscription: { events } });
 await register('pushed', { subscription: { events, webhook: origin } });
 const [shopNats, readerNats] = [await shop.login(), await reader.login()];
-const inbox = await eventually('an inbox', () => jetstream(readerNats).consumers.get('INBOX_reader', 'reader'));
+const inbox = await eventually('an inbox', () =>
+  jetstream(readerNats).consumers.get('INBOX_reader', 'reader'),
+);
 await inbox.consume({
   callback(message) {
     receive('nats header', Object.fromEntries(message.headers ?? []));
@@ -99,7 +101,8 @@ async function withCli({ traceparent, tracestate }: Carrier): Promise<unknown> {
 
 const short = () => ({ id: crypto.randomUUID(), type: 'order' });
 const cloudEvent = () => ({ ...short(), specversion: '1.0', source: '/' });
-const binary = () => Object.fromEntries(Object.entries(cloudEvent()).map(([name, one]) => [`ce-${name}`, one]));
+const binary = () =>
+  Object.fromEntries(Object.entries(cloudEvent()).map(([name, one]) => [`ce-${name}`, one]));
 
 const WAYS_IN: Record<string, (carrier: Carrier) => Promise<unknown>> = {
   'a batch': (carrier) => overHttp([cloudEvent()], carrier),

@@ -2,8 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import {
   ColonnadeError,
   type ConsumerDefinition,
-  HEADER_TRACEPARENT,
   inboxPrefix,
+  type TraceContext,
+  traceOfHeaders,
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
@@ -23,7 +24,7 @@ export type Delivery = {
   /** The `Nats-Msg-Id`, which is the same on every delivery. Read lazily from the headers. */
   readonly msgId?: string | undefined;
   /** The publisher's trace context. */
-  readonly traceparent?: string | undefined;
+  readonly trace?: TraceContext | undefined;
   readonly payload: Uint8Array;
 };
 
@@ -250,8 +251,8 @@ class HeldMessage implements Held {
     this.payload = message.data;
   }
 
-  get traceparent(): string | undefined {
-    return this.#message.headers?.get(HEADER_TRACEPARENT) || undefined;
+  get trace(): TraceContext | undefined {
+    return traceOfHeaders(this.#message.headers);
   }
 
   get msgId(): string | undefined {

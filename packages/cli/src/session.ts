@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
 import { type Api, createApi, type ReviewMode } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
+import { traceOfEnv } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { usageError } from './errors.ts';
 import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
@@ -84,6 +85,7 @@ export function createSession(
         signal,
         timeoutMs: TIMEOUT_MS,
         otherUrls,
+        trace: traceOfEnv(env),
         reason,
         review,
         onEmergency,

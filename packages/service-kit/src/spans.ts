@@ -1,4 +1,4 @@
-import { toColonnadeError } from '@colonnade/contracts';
+import { type TraceContext, toColonnadeError } from '@colonnade/contracts';
 import type { Attributes } from '@opentelemetry/api';
 
 /** Attributes may hold names and numbers, but never a pillar value or a token. */
@@ -11,7 +11,7 @@ export type SpanOptions = {
  * `traceparent` identifies the parent span in another process. If it is missing or malformed, the span starts a new
  * trace.
  */
-export type EntryOptions = SpanOptions & { traceparent: string | undefined };
+export type EntryOptions = SpanOptions & { traceparent: string | undefined; tracestate?: string | undefined };
 
 export type Span = {
   /** Runs `work` so that its spans, log lines and audit records belong to this span. */
@@ -23,7 +23,8 @@ export type Span = {
 /** The interface that `tracing.ts` implements with OpenTelemetry. */
 export type Tracer = {
   start(name: string, options: SpanOptions | EntryOptions): Span;
-  current(): { traceId: string; traceparent: string } | undefined;
+  current(): { traceId: string; context: TraceContext } | undefined;
+  annotate(failure: string | undefined, attributes: Attributes): void;
 };
 
 /** Undefined while tracing is off, so that each function here costs only one comparison. */
@@ -31,6 +32,15 @@ let tracer: Tracer | undefined;
 
 export function setTracer(given: Tracer): void {
   tracer = given;
+}
+
+export function isTracing(): boolean {
+  return tracer !== undefined;
+}
+
+/** Adds an outcome to the current span, if there is one. */
+export function annotateSpan(failure: string | undefined, attributes: Attributes = {}): void {
+  tracer?.annotate(failure, attributes);
 }
 
 /** Starts a span for work that enters this process. The caller must end it. Returns undefined while tracing is off. */
@@ -69,10 +79,7 @@ export function currentTraceId(): string | undefined {
   return tracer?.current()?.traceId;
 }
 
-/**
- * Returns the current span as a W3C `traceparent` for another process, or undefined outside a span or while tracing is
- * off.
- */
-export function currentTraceparent(): string | undefined {
-  return tracer?.current()?.traceparent;
+/** Returns the current span's context for another process, or undefined outside a span or while tracing is off. */
+export function currentTrace(): TraceContext | undefined {
+  return tracer?.current()?.context;
 }

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readTraceContext } from '@colonnade/contracts';
 import type * as OpenTelemetry from '@opentelemetry/api';
-import { setTracer, type Tracer } from './spans.ts';
+import { type EntryOptions, setTracer, type Tracer } from './spans.ts';
 import type { Logger } from './telemetry.ts';
+import { createTracingWarner } from './tracing-warnings.ts';
+import { VERSION } from './version.ts';
 
 /** The longest that an unreachable collector can delay shutdown. */
 const FLUSH_MS = 2000;
-/** Only versions after 00 may have extra fields. */
-const TRACEPARENT = /^(?!ff|00.{53}-)[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(?:-.*)?$/u;
 
 /** Whether the standard `OTEL_*` variables configure a span exporter. */
 function isTracingOn(env: NodeJS.ProcessEnv): boolean {
@@ -26,7 +27,7 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
     import('@opentelemetry/api'),
     import('@opentelemetry/sdk-node'),
   ]);
-  const warn = (reason: unknown) => logger.warn({ reason: String(reason) }, 'tracing failed');
+  const warn = createTracingWarner(logger);
   api.diag.setLogger({ error: warn, warn, info: warn, debug: warn, verbose: warn }, api.DiagLogLevel.WARN);
   // Export only traces: metrics go to Prometheus, and logs to standard output.
   const sdk = new NodeSDK({
@@ -34,7 +35,7 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
     metricReaders: [],
     logRecordProcessors: [],
   });
-  sdk.start();
+  startWithVersion(sdk);
   setTracer(createTracer(api));
   return {
     [Symbol.asyncDispose]: () =>
@@ -42,11 +43,30 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
   };
 }
 
-/** Parses `traceparent` directly. Our services always use the W3C format, whatever OTEL_PROPAGATORS selects. */
-function continueTrace({ ROOT_CONTEXT, isSpanContextValid, trace }: typeof OpenTelemetry, traceparent = '') {
-  const [, traceId = '', spanId = '', flags = ''] = TRACEPARENT.exec(traceparent.trim()) ?? [];
-  const parent = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
-  return isSpanContextValid(parent) ? trace.setSpanContext(ROOT_CONTEXT, parent) : ROOT_CONTEXT;
+/** The SDK reads its resource from the environment as it starts. The operator's attributes come last, so they win. */
+function startWithVersion(sdk: { start(): void }): void {
+  const given = process.env.OTEL_RESOURCE_ATTRIBUTES;
+  process.env.OTEL_RESOURCE_ATTRIBUTES = [`service.version=${VERSION}`, given].filter(Boolean).join(',');
+  sdk.start();
+  if (given === undefined) delete process.env.OTEL_RESOURCE_ATTRIBUTES;
+  else process.env.OTEL_RESOURCE_ATTRIBUTES = given;
+}
+
+/** Parses the context directly. Our services always use the W3C format, whatever OTEL_PROPAGATORS selects. */
+function continueTrace(
+  { ROOT_CONTEXT, createTraceState, trace }: typeof OpenTelemetry,
+  options: EntryOptions,
+) {
+  const parent = readTraceContext(options);
+  if (parent === undefined) return ROOT_CONTEXT;
+  const [, traceId = '', spanId = '', flags = ''] = parent.traceparent.split('-');
+  return trace.setSpanContext(ROOT_CONTEXT, {
+    traceId,
+    spanId,
+    traceFlags: Number.parseInt(flags, 16),
+    isRemote: true,
+    ...(parent.tracestate && { traceState: createTraceState(parent.tracestate) }),
+  });
 }
 
 function createTracer(api: typeof OpenTelemetry): Tracer {
@@ -58,17 +78,22 @@ function createTracer(api: typeof OpenTelemetry): Tracer {
     producer: SpanKind.PRODUCER,
     consumer: SpanKind.CONSUMER,
   };
+  const annotate = (span: OpenTelemetry.Span | undefined, failure?: string, attributes = {}) => {
+    if (failure !== undefined)
+      span?.setStatus({ code: SpanStatusCode.ERROR }).setAttribute('error.type', failure);
+    span?.setAttributes(attributes);
+  };
   return {
+    annotate: (failure, attributes) => annotate(trace.getActiveSpan(), failure, attributes),
     start(name, options) {
-      const parent = 'traceparent' in options ? continueTrace(api, options.traceparent) : context.active();
+      const parent = 'traceparent' in options ? continueTrace(api, options) : context.active();
       const kind = options.kind === undefined ? SpanKind.INTERNAL : kinds[options.kind];
       const span = tracer.startSpan(name, { kind, attributes: options.attributes }, parent);
       return {
         run: (work) => context.with(trace.setSpan(parent, span), work),
-        end(failure, attributes = {}) {
-          if (failure !== undefined)
-            span.setStatus({ code: SpanStatusCode.ERROR }).setAttribute('error.type', failure);
-          span.setAttributes(attributes).end();
+        end(failure, attributes) {
+          annotate(span, failure, attributes);
+          span.end();
         },
       };
     },
@@ -76,7 +101,9 @@ function createTracer(api: typeof OpenTelemetry): Tracer {
       const span = trace.getActiveSpan()?.spanContext();
       if (span === undefined || !trace.isSpanContextValid(span)) return undefined;
       const flags = span.traceFlags.toString(16).padStart(2, '0');
-      return { traceId: span.traceId, traceparent: `00-${span.traceId}-${span.spanId}-${flags}` };
+      const traceparent = `00-${span.traceId}-${span.spanId}-${flags}`;
+      const tracestate = span.traceState?.serialize();
+      return { traceId: span.traceId, context: { traceparent, ...(tracestate && { tracestate }) } };
     },
   };
 }

@@ -204,8 +204,10 @@ async function runQueue(
       const known = runner.ended(planned.id);
       const result =
         known ??
-        (await inSpan(`hooks ${planned.event}`, { kind: 'consumer', traceparent: delivery.traceparent }, () =>
-          runner.run(planned, false, signal),
+        (await inSpan(
+          `hooks ${planned.event}`,
+          { kind: 'consumer', traceparent: undefined, ...delivery.trace },
+          () => runner.run(planned, false, signal),
         ));
       if (result.status === 'error') noteFailed?.(planned, delivery);
       if (known !== undefined) telemetry.taken('known');
@@ -235,8 +237,10 @@ export function takeTouches(
     try {
       const touched = batch.flatMap(touchedOf);
       if (touched.length === 0) return DONE;
-      const traceparent = batch.find((one) => touchedOf(one).length > 0)?.delivery.traceparent;
-      await inSpan('note changes', { kind: 'consumer', traceparent }, async () => note(touched));
+      const trace = batch.find((one) => touchedOf(one).length > 0)?.delivery.trace;
+      await inSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>
+        note(touched),
+      );
       return DONE;
     } catch (error) {
       return { kind: 'retry', error };

@@ -42,7 +42,7 @@ export function inboxLetters(
       await move({ seq, payload }, subjects.dead, letterHeaders(reason, attempt));
       return true;
     },
-    replay: (letter: StoredMessage) => move(letter, subjects.event, eventHeaders()),
+    replay: (letter: StoredMessage) => move(letter, subjects.event, eventHeaders(letter.payload)),
     discard: (letter: StoredMessage) => remove(letter.seq),
     /**
      * Turns events that have run out of attempts into dead letters.

@@ -1,3 +1,4 @@
+import { traceOfEvent } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
 import { headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 import { publishBatch } from '../publish-batch.ts';
@@ -6,12 +7,14 @@ export type Identified = { id: string; payload: string | Uint8Array };
 
 const ANSWER_MS = 5000;
 
-/** In the NATS binding of CloudEvents, a message without this content type is treated as binary mode. */
-const EVENT_HEADERS = { 'Content-Type': 'application/cloudevents+json' };
+function headersFor(payload: Identified['payload']): Record<string, string> {
+  // In the NATS binding of CloudEvents, a message without this content type is treated as binary mode.
+  return { 'Content-Type': 'application/cloudevents+json', ...traceOfEvent(payload) };
+}
 
-export function eventHeaders(): MsgHdrs {
+export function eventHeaders(payload: Identified['payload']): MsgHdrs {
   const head = headers();
-  head.set('Content-Type', EVENT_HEADERS['Content-Type']);
+  for (const [name, value] of Object.entries(headersFor(payload))) head.set(name, value);
   return head;
 }
 
@@ -28,12 +31,12 @@ export async function publishAll(
     subject,
     msgId: id,
     payload,
-    headers: EVENT_HEADERS,
+    headers: headersFor(payload),
   });
   if (await publishBatch(connection, messages.map(toBatched), ANSWER_MS)) return;
   await Promise.all(
     messages.map(({ id, payload }) =>
-      client.publish(subject, payload, { msgID: id, headers: eventHeaders() }),
+      client.publish(subject, payload, { msgID: id, headers: eventHeaders(payload) }),
     ),
   );
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Api, createApi } from '@colonnade/api-client';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, traceOfEnv } from '@colonnade/contracts';
 import { jsonOfParts, keepJson, parseValue, ValueError } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -67,7 +67,7 @@ async function signIn({ env, chosen, signal }: Session, keyFile: string): Promis
     chosen,
   );
   trustAuthority(caFile);
-  const options = { signal, timeoutMs: 2 * WAIT_S * 1000 };
+  const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: traceOfEnv(env) };
   const { token } = await createApi(url, key, options).call('POST /identity/token');
   return createApi(url, token, options);
 }

@@ -98,7 +98,6 @@ export function batchOf<S extends z.ZodType>(item: S) {
 }
 
 /** Headers of a request on the bus. */
-export const HEADER_TRACEPARENT = 'traceparent';
 /** The Audit-ID of the originating request. */
 export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */

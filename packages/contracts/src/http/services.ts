@@ -56,6 +56,8 @@ export const zEventPublish = z.strictObject({
   time: zTimeInput.optional(),
   /** The data could contain anything, so it is kept out of audit records. */
   data: secretField(zValue).optional(),
+  traceparent: z.string().optional(),
+  tracestate: z.string().optional(),
 });
 
 const zAttribute = z
@@ -66,6 +68,7 @@ const zAttribute = z
 
 /** An event in the CloudEvents 1.0 JSON format. Any other fields are extension attributes. */
 export const zCloudEventPublish = zEventPublish
+  .omit({ traceparent: true, tracestate: true })
   .extend({
     specversion: z.literal('1.0'),
     source: zAttribute,
@@ -212,6 +215,8 @@ export const SERVICE_OPERATIONS = [
       subject: 'What the event is about.',
       time: 'When the event happened. Default: now.',
       data: "The event's data, up to 64 KiB.",
+      traceparent: "The W3C trace that the event belongs to. Default: the request's header.",
+      tracestate: 'The vendor data that goes with `traceparent`.',
       id: 'ID of the event. Use the same ID when you retry.',
     },
     example: {

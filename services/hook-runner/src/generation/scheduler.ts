@@ -1,6 +1,7 @@
+import type { TraceContext } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { currentTraceparent, inSpan } from '@colonnade/service-kit/spans';
+import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
 import { checkFolders } from './check-folders.ts';
 import { findTotals } from './compile.ts';
@@ -41,12 +42,12 @@ export function createScheduler(
   let retry: Retry | undefined;
   /** The number of changes since the last generation started, and the trace context of the first change. */
   let changes = 0;
-  let firstTrace: string | undefined;
+  let firstTrace: TraceContext | undefined;
 
-  const takeChanges = (): string | undefined => {
-    const traceparent = firstTrace;
+  const takeChanges = (): TraceContext | undefined => {
+    const trace = firstTrace;
     [changes, firstTrace] = [0, undefined];
-    return traceparent;
+    return trace;
   };
   const planRetry = (id: string, { why, initialMs }: Failure): Retry => {
     const wait = pauseAfterFailure(why === retry?.why ? retry.failures + 1 : 1, initialMs);
@@ -75,14 +76,14 @@ export function createScheduler(
     const early = findTotals(parts.bus);
     await pause(config.generationDebounceMs, stop.taking);
     const totals = changes === changesBefore ? early : undefined;
-    const traceparent = takeChanges();
+    const trace = takeChanges();
     const pending = store.pending();
     if (stop.taking.aborted || pending === undefined) return 'more';
     const id = nextId(lastId);
     lastId = id;
     const failure = await inSpan(
       'generation',
-      { traceparent, attributes: { 'colonnade.generation': id } },
+      { traceparent: undefined, ...trace, attributes: { 'colonnade.generation': id } },
       () => generateOnce(pending, id, config, { ...parts, stop }, totals),
       (failed) => failed && 'failed',
     );
@@ -94,7 +95,7 @@ export function createScheduler(
   return {
     noteChange() {
       changes += 1;
-      firstTrace ??= currentTraceparent();
+      firstTrace ??= currentTrace();
     },
     generateIfDue: (stop) =>
       generateIfDue(stop).catch((thrown: unknown) => {

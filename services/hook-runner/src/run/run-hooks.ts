@@ -1,5 +1,5 @@
 import { type ColonnadeError, type HookStatus, toColonnadeError } from '@colonnade/contracts';
-import { currentTraceparent, inSpan } from '@colonnade/service-kit/spans';
+import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
 import { buildEnvironment } from './environment.ts';
 import { type Hook, type Ignored, isRefreshHook, listHooks } from './list-hooks.ts';
 import { type HookEnd, runHook } from './run-hook.ts';
@@ -176,12 +176,12 @@ async function run(
   };
   const { folder, graceMs, captureBytes } = options;
   await ledger.begun(name);
-  const TRACEPARENT = currentTraceparent();
+  const { traceparent: TRACEPARENT, tracestate: TRACESTATE } = currentTrace() ?? {};
   return runHook(
     {
       file,
       folder,
-      env: TRACEPARENT === undefined ? env : { ...env, TRACEPARENT },
+      env: { ...env, ...(TRACEPARENT && { TRACEPARENT }), ...(TRACESTATE && { TRACESTATE }) },
       timeouts,
       graceMs,
       captureBytes,

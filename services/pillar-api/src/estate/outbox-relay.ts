@@ -7,7 +7,6 @@ import {
   encode,
   eventMsgId,
   eventSubject,
-  HEADER_TRACEPARENT,
   isEventType,
   startCall,
   zCloudEvent,
@@ -83,9 +82,9 @@ export function createRelay(options: RelayOptions): Relay {
       const mayPublish = () => !signal.aborted && lead.hasTimeToPublish();
       const isStored = mayPublish() && (await publishTogether(options, traced, clock.incarnation));
       if (isStored) last = rows.at(-1);
-      for (const { row, traceparent } of isStored ? [] : traced) {
+      for (const { row, trace } of isStored ? [] : traced) {
         if (!mayPublish()) break;
-        await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent }, () =>
+        await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent: undefined, ...trace }, () =>
           publishRow(options, row, clock.incarnation),
         );
         last = row;
@@ -165,9 +164,9 @@ async function publishTogether(
   incarnation: string,
 ): Promise<boolean> {
   if (!bus.isConnected() || !rows.every(({ row }) => isEventType(row.type))) return false;
-  const messages = rows.map(({ row, traceparent }) => ({
+  const messages = rows.map(({ row, trace }) => ({
     ...toMessage(row, incarnation),
-    ...(traceparent === undefined ? {} : { headers: { [HEADER_TRACEPARENT]: traceparent } }),
+    ...(trace && { headers: trace }),
   }));
   if (!(await bus.publishTogether(messages, TOGETHER_BUDGET_MS))) return false;
   for (const _ of rows) events.relayed({ duplicate: false });

@@ -1,3 +1,4 @@
+import { readTraceContext } from '@colonnade/contracts';
 import { startEntrySpan } from '@colonnade/service-kit/spans';
 import type { FastifyInstance } from 'fastify';
 
@@ -12,7 +13,8 @@ export function traceRequests(app: FastifyInstance, quietPaths: readonly string[
     if (route !== undefined && quietPaths.includes(route)) return next();
     const span = startEntrySpan(route === undefined ? method : `${method} ${route}`, {
       kind: 'server',
-      traceparent: typeof headers.traceparent === 'string' ? headers.traceparent : undefined,
+      traceparent: undefined,
+      ...readTraceContext(headers),
       attributes: {
         'http.request.method': method,
         'http.route': route,

@@ -15,6 +15,7 @@ import { implement, type Route } from '../http/route.ts';
 import { callingService } from '../service-events/accept.ts';
 import { publishRoute } from '../service-events/over-http.ts';
 import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
+import { tracePolled } from '../subscriptions/trace.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
@@ -84,6 +85,7 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
       const events = await subscriptions.withInbox(subscriber, (inbox) => inbox.take(limit, waitS * 1000));
       // Check again, because the host may have been revoked during the wait.
       await subscriberFor(principal);
+      tracePolled(subscriber.service, events);
       return {
         body: {
           items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),

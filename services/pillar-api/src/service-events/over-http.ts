@@ -1,7 +1,5 @@
-import type { IncomingHttpHeaders } from 'node:http';
-import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { currentTraceparent } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
@@ -10,6 +8,7 @@ import { operationOf, type Route, writeAnswer } from '../http/route.ts';
 import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
 import { readEventRequest } from './http-binding.ts';
 import type { Incoming } from './publish.ts';
+import { inPublishSpan } from './trace.ts';
 
 type PublishParts = AcceptParts & {
   estate: Estate;
@@ -32,11 +31,11 @@ export function publishRoute(parts: PublishParts): Route {
       const body = (parsed as ParsedBody | undefined)?.tree ?? readEventRequest(headers, Buffer.alloc(0));
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
       const sender = await callingService(parts.estate, principal);
-      const store = async ({ event, dataJson }: Incoming) => {
-        const traced = { event: { ...traceOf(event, headers), ...event }, dataJson };
-        const { seq: _, ...stored } = await storeEvent(parts, sender, traced, call);
-        return { id: event.id, ...stored };
-      };
+      const store = (incoming: Incoming) =>
+        inPublishSpan(sender.service.id, incoming, headers, async (traced) => {
+          const { seq: _, ...stored } = await storeEvent(parts, sender, traced, call);
+          return { id: traced.event.id, ...stored };
+        });
       if (!Array.isArray(body)) {
         const stored = await store(await acceptEvent(parts, sender, body, call));
         return writeAnswer(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
@@ -53,16 +52,6 @@ export function publishRoute(parts: PublishParts): Route {
       });
     },
   };
-}
-
-/** Returns the request's trace context for a CloudEvent that has none, even if tracing is off in this service. */
-function traceOf(event: SentEvent, { traceparent, tracestate }: IncomingHttpHeaders): Record<string, string> {
-  if (!('specversion' in event) || 'traceparent' in event) return {};
-  if (typeof traceparent !== 'string' || !/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(traceparent))
-    return {};
-  // W3C Trace Context requires propagating up to 512 characters.
-  const hasState = typeof tracestate === 'string' && /^[\x20-\x7e]{1,512}$/u.test(tracestate);
-  return { traceparent: currentTraceparent() ?? traceparent, ...(hasState && { tracestate }) };
 }
 
 async function acceptBatch(

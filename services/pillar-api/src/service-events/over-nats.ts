@@ -7,6 +7,7 @@ import type { Events } from '../telemetry.ts';
 import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
 import { isBinaryMode, keepNumbers, readBinaryEvent } from './http-binding.ts';
 import type { IntakeSteps } from './intake.ts';
+import { inPublishSpan } from './trace.ts';
 
 export type IntakeParts = AcceptParts & {
   store: Pick<EstateStore, 'getService'>;
@@ -49,7 +50,10 @@ async function check(
   const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
   const call = startCall(budgetMs);
   const event = await acceptEvent(parts, sender, readPublication(publication), call);
-  return () => storeEvent(parts, sender, event, call);
+  return () =>
+    inPublishSpan(service.id, event, publication.headers, (traced) =>
+      storeEvent(parts, sender, traced, call),
+    );
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   LIMITS,
   type SentEvent,
   serviceEventSubject,
+  type TraceContext,
   UNSET_ATTRIBUTE,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
@@ -20,7 +21,7 @@ import type { Room } from './room.ts';
 const NAMED_TYPES = 10;
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
-export type Incoming = { event: SentEvent; dataJson: string };
+export type Incoming = { event: SentEvent; dataJson: string; trace?: TraceContext | undefined };
 
 /**
  * Checks an event against what its service may publish.
@@ -92,7 +93,7 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
 export async function publishServiceEvent(
   { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<Room, 'store'> },
   from: { service: string; enrolment: string },
-  { event: given, dataJson }: Incoming,
+  { event: given, dataJson, trace }: Incoming,
   call: Call,
 ): Promise<{ seq: number; duplicate: boolean }> {
   const { subject = '', time = new Date().toISOString(), ...sent } = given;
@@ -101,6 +102,7 @@ export async function publishServiceEvent(
     subject: serviceEventSubject(from.service, sent.type),
     msgId: eventMsgId(event),
     payload: Buffer.from(jsonOfParts(partsOfJson(orderedText(event)).set('data', dataJson))),
+    headers: { ...trace },
     allowDuplicate: true,
   };
   return await room.store(message, call, async () => {

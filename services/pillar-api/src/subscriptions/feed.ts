@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus, Inbox, StoredMessage, StreamEnds } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { orderedText } from '@colonnade/value';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { type BranchParts, readBranches } from './branches.ts';
 import {
@@ -17,6 +16,7 @@ import {
 } from './position.ts';
 import { selectEvents } from './select.ts';
 import { type Source, type Subscriber, subscriberOf } from './subscriber.ts';
+import { tracedText, traceEnqueue } from './trace.ts';
 
 export type FeedParts = BranchParts & {
   bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
@@ -84,9 +84,9 @@ export async function openFeed(
     const branchOf = needsTree ? await readBranches({ bus, store }, seq) : () => [];
     const events = selectEvents(wants, page, branchOf).map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
-      payload: orderedText(event),
+      payload: tracedText(event, message),
     }));
-    await inbox.put([...gapIn(source, missed), ...events]);
+    await traceEnqueue(service, events, () => inbox.put([...gapIn(source, missed), ...events]));
     return await advance(source, untilSeq, page.at(-1)?.storedAtMs ?? ends.createdMs, left);
   };
   return async (source: Source, ends: StreamEnds): Promise<boolean> => {

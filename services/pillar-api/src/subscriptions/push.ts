@@ -4,6 +4,7 @@ import { LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
+import { inAttemptSpan } from './trace.ts';
 import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
 import { isPaused, readWebhookState, type WebhookState, writeWebhookState } from './webhook-state.ts';
 
@@ -102,7 +103,7 @@ export async function openPush(
   };
 
   const begin = (event: InboxEvent, signal: AbortSignal, prolongedMs: number) => {
-    const ended = post(event, signal)
+    const ended = inAttemptSpan(service, event, () => post(event, signal))
       .catch((thrown) => void faults.push(thrown))
       .finally(() => open.delete(event));
     open.set(event, { ended, prolongedMs });

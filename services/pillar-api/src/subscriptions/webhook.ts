@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
-import { ColonnadeError, clipText, eventMsgId, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, clipText, eventMsgId, LIMITS, readTraceContext } from '@colonnade/contracts';
+import { annotateSpan, currentTrace } from '@colonnade/service-kit/spans';
 import type { Subscriber } from './subscriber.ts';
 
 const WHY_CHARACTERS = 300;
@@ -52,9 +53,11 @@ export async function postEvent(
   signal: AbortSignal,
 ): Promise<Refusal | undefined> {
   const body = Buffer.from(payload).toString();
-  const id = eventMsgId(JSON.parse(body));
+  const event = JSON.parse(body);
+  const id = eventMsgId(event);
   const timestamp = String(Math.floor(Date.now() / 1000));
   const headers = {
+    ...(currentTrace() ?? readTraceContext(event)),
     'content-type': 'application/cloudevents+json; charset=utf-8',
     'webhook-id': id,
     'webhook-timestamp': timestamp,
@@ -69,10 +72,14 @@ export async function postEvent(
       redirect: 'manual',
       signal: AbortSignal.any([signal, late]),
     });
+    annotateSpan(answer.ok ? undefined : String(answer.status), {
+      'http.response.status_code': answer.status,
+    });
     await answer.body?.cancel();
     const pauseMs = pauseAskedBy(answer.status, answer.headers.get('retry-after'), Date.now());
     return answer.ok ? undefined : { why: `HTTP ${answer.status}`, pauseMs };
   } catch (thrown) {
+    annotateSpan(late.aborted ? 'timeout' : 'unavailable');
     const why = late.aborted
       ? `no answer within ${LIMITS.webhookAnswerMs} ms`
       : String((thrown as Error).cause ?? thrown);

@@ -7,7 +7,7 @@ import {
   LIMITS,
   parseMessage,
 } from '@colonnade/contracts';
-import { currentTraceparent } from '@colonnade/service-kit/spans';
+import { currentTrace } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { OpenFor } from '../open-secrets.ts';
@@ -63,7 +63,7 @@ export function createGroups(release: Release): OpenBundles {
       else timer = setTimeout(leave, WAIT_MS);
     }
     const opened = Promise.withResolvers<Value[]>();
-    members.push({ merge, bundles, call, traceparent: currentTraceparent(), opened });
+    members.push({ merge, bundles, call, traceparent: currentTrace()?.traceparent, opened });
     bundleCount += bundles.length;
     return opened.promise;
   };

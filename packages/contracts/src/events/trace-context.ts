@@ -1,0 +1,33 @@
+/** W3C Trace Context. HTTP headers, NATS headers and CloudEvents attributes all use these names. */
+export type TraceContext = { traceparent: string; tracestate?: string };
+
+/** Neither ID may be all zeros, and only versions after 00 may have extra fields. */
+const TRACEPARENT =
+  /^(?!ff|00.{53}-)[\da-f]{2}(-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2})(?:-.*)?$/u;
+/** The standard requires propagating up to 512 characters. */
+const TRACESTATE = /^[\x20-\x7e]{1,512}$/u;
+
+/** Reads the context from headers or attributes. Malformed parts are dropped, so the result is safe in any header. */
+export function readTraceContext(carrier: Readonly<Record<string, unknown>>): TraceContext | undefined {
+  const { traceparent, tracestate } = carrier;
+  const ids = typeof traceparent === 'string' ? TRACEPARENT.exec(traceparent.trim())?.[1] : undefined;
+  if (ids === undefined) return undefined;
+  const hasState = typeof tracestate === 'string' && TRACESTATE.test(tracestate);
+  return { traceparent: `00${ids}`, ...(hasState && { tracestate }) };
+}
+
+export function traceOfHeaders(headers: { get(name: string): string } | undefined): TraceContext | undefined {
+  const traceparent = headers?.get('traceparent');
+  return traceparent ? readTraceContext({ traceparent, tracestate: headers?.get('tracestate') }) : undefined;
+}
+
+/** Reads the context that a parent process, such as hook-runner or a CI job, passes in the environment. */
+export function traceOfEnv(env: Readonly<Record<string, string | undefined>>): TraceContext | undefined {
+  return readTraceContext({ traceparent: env.TRACEPARENT, tracestate: env.TRACESTATE });
+}
+
+/** Reads the context of a CloudEvent in JSON, which is parsed only if it may have one. */
+export function traceOfEvent(json: string | Uint8Array): TraceContext | undefined {
+  const text = typeof json === 'string' ? json : new TextDecoder().decode(json);
+  return text.includes('"traceparent"') ? readTraceContext(JSON.parse(text)) : undefined;
+}

@@ -1,0 +1,36 @@
+import { readTraceContext, type SentEvent, type TraceContext } from '@colonnade/contracts';
+import { currentTrace, currentTraceId, inSpan } from '@colonnade/service-kit/spans';
+import type { Incoming } from './publish.ts';
+
+/** The span attributes that OpenTelemetry defines for a CloudEvent. */
+export function eventAttributes({ id, type }: Pick<SentEvent, 'id' | 'type'>): Record<string, string> {
+  return { 'cloudevents.event_id': id, 'cloudevents.event_type': type };
+}
+
+/** Stores an event within its sender's trace, which is passed on even if tracing is off in this service. */
+export function inPublishSpan<T>(
+  service: string,
+  incoming: Incoming,
+  headers: Readonly<Record<string, unknown>>,
+  store: (traced: Incoming) => Promise<T>,
+): Promise<T> {
+  const { event } = incoming;
+  const parent = parentOf(event) ?? readTraceContext(headers);
+  const attributes = { ...eventAttributes(event), 'colonnade.service': service };
+  return inSpan(
+    `publish ${event.type}`,
+    { kind: 'producer', traceparent: undefined, ...parent, attributes },
+    () => {
+      const trace = currentTrace() ?? parent;
+      // The short form gets its attributes only on delivery, because the hook-runner of 0.1.0 would reject them.
+      const isStamped = 'specversion' in event && !('traceparent' in event);
+      return store({ ...incoming, trace, event: isStamped ? { ...trace, ...event } : event });
+    },
+  );
+}
+
+/** An event's own trace wins over its request's, because a batch or a relay carries events from many traces. */
+function parentOf(event: SentEvent): TraceContext | undefined {
+  const own = readTraceContext(event);
+  return own === undefined || own.traceparent.split('-')[1] === currentTraceId() ? currentTrace() : own;
+}

@@ -1,0 +1,61 @@
+import type { InboxEvent, StoredMessage } from '@colonnade/bus';
+import { readTraceContext, toColonnadeError, traceOfHeaders } from '@colonnade/contracts';
+import { type EntryOptions, inSpan, isTracing, startEntrySpan } from '@colonnade/service-kit/spans';
+import { jsonOfParts, orderedText, partsOfJson, type ValueObject } from '@colonnade/value';
+import { eventAttributes } from '../service-events/trace.ts';
+
+type Sent = { payload: string | Uint8Array; attempt?: number };
+
+/**
+ * Writes an event as its subscribers get it. Most events are stored with their trace only in a header, because
+ * released readers of the streams reject unknown attributes.
+ */
+export function tracedText(event: ValueObject, { headers }: Pick<StoredMessage, 'headers'>): string {
+  const trace = 'traceparent' in event ? undefined : traceOfHeaders(headers);
+  const text = orderedText(event);
+  if (trace === undefined) return text;
+  return jsonOfParts(new Map([...partsOfJson(JSON.stringify(trace)), ...partsOfJson(text)]));
+}
+
+/** Records one write to an inbox in the trace of each of its events. */
+export async function traceEnqueue(
+  subscriber: string,
+  events: readonly Sent[],
+  put: () => Promise<void>,
+): Promise<void> {
+  if (!isTracing()) return await put();
+  const spans = events.map((event) => startEntrySpan(...spanOf('enqueue', 'producer', subscriber, event)));
+  try {
+    await put();
+    for (const span of spans) span?.end();
+  } catch (thrown) {
+    for (const span of spans) span?.end(toColonnadeError(thrown).code);
+    throw thrown;
+  }
+}
+
+/** Records the attempts that a poll uses up, each in its event's trace. */
+export function tracePolled(subscriber: string, events: readonly InboxEvent[]): void {
+  if (!isTracing()) return;
+  for (const event of events) startEntrySpan(...spanOf('deliver', 'producer', subscriber, event))?.end();
+}
+
+/** Runs one attempt to post an event to a webhook, in the event's trace. */
+export function inAttemptSpan<T>(subscriber: string, event: InboxEvent, post: () => Promise<T>): Promise<T> {
+  return isTracing() ? inSpan(...spanOf('deliver', 'client', subscriber, event), post) : post();
+}
+
+function spanOf(
+  verb: string,
+  kind: 'producer' | 'client',
+  subscriber: string,
+  { payload, attempt }: Sent,
+): [name: string, options: EntryOptions] {
+  const event = JSON.parse(Buffer.from(payload).toString());
+  const attributes = {
+    ...eventAttributes(event),
+    'colonnade.subscriber': subscriber,
+    'colonnade.attempt': attempt,
+  };
+  return [`${verb} ${event.type}`, { kind, traceparent: undefined, ...readTraceContext(event), attributes }];
+}
