@@ -16,6 +16,7 @@ import { implement, type Route } from '../http/route.ts';
 import { callingService } from '../service-events/accept.ts';
 import { publishRoute } from '../service-events/over-http.ts';
 import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
+import { tracePolled } from '../subscriptions/trace.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
@@ -94,6 +95,7 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
         if (hungUp.aborted) inbox.giveBack(taken.splice(0));
         return taken;
       });
+      tracePolled(subscriber.service, events);
       return {
         body: {
           items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),

@@ -2,7 +2,6 @@ import type { Inbox, StoredMessage, StreamSize } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { NextRound, Round } from '@colonnade/service-kit/jobs';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { orderedText } from '@colonnade/value';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { openBookmark } from './bookmark.ts';
 import { type BranchParts, readBranches } from './branches.ts';
@@ -12,6 +11,7 @@ import { countPage, DOUBT_MS, lookedUntil, looksReplaced, takePage } from './pos
 import { bytesOfPage, type Run, type Scan, type Scanned } from './scan.ts';
 import { matchSubjects, selectEvents } from './select.ts';
 import { SOURCES, type Source, type Subscriber } from './subscriber.ts';
+import { tracedText, traceEnqueue } from './trace.ts';
 
 export type FeedParts = BranchParts & {
   bus: PageBus;
@@ -63,7 +63,7 @@ export async function openFeed(
     const branchOf = needsTree ? await readBranches({ bus, store }, position[source].seq) : () => [];
     return selectEvents(wants, matching, branchOf).map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
-      payload: orderedText(event),
+      payload: tracedText(event, message),
     }));
   };
   const put = async (source: Source, missed: number | null, events: { id: string; payload: string }[]) => {
@@ -74,7 +74,7 @@ export async function openFeed(
     if (missed !== 0) telemetry.gap(service, source, missed);
     const all =
       missed === 0 ? events : [gapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed), ...events];
-    await inbox.put(all);
+    await traceEnqueue(service, events, () => inbox.put(all));
     inboxRoom.use(all);
     telemetry.delivered(service, events.length);
   };
