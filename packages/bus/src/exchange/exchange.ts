@@ -34,7 +34,8 @@ type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'log
   InboxSettings & {
     key: string;
     admit: Admit;
-    take: (publication: Publication) => void;
+    /** Undefined leaves all publications to the other instances. */
+    take: ((publication: Publication) => void) | undefined;
     fitness: Standing | undefined;
   };
 
@@ -67,7 +68,8 @@ export async function connectExchange(options: ExchangeOptions) {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
   const whileFit = (on: NatsConnection, subscribe: () => Subscription) =>
     subscribeWhileFit(subscribe, options.fitness, () => !on.isClosed());
-  const publications = whileFit(connection, () => servePublications(connection, options.take));
+  const { take } = options;
+  const publications = take && whileFit(connection, () => servePublications(connection, take));
   passOnDelayedNaks(connection);
   whileFit(auth, () => serveLogins(auth, options.key, options.admit));
   const watchInbox = watchInboxes(connection);
@@ -83,12 +85,14 @@ export async function connectExchange(options: ExchangeOptions) {
     joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     stopTaking: (): Promise<void> =>
-      within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch((err: unknown) => {
-        // Events that never arrive cannot be counted.
-        const message =
-          'the exchange did not confirm the stop, so plain NATS publishes on their way here may be lost';
-        if (watch.isConnected()) options.logger.warn({ err }, message);
-      }),
+      within(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(
+        (err: unknown) => {
+          // Events that never arrive cannot be counted.
+          const message =
+            'the exchange did not confirm the stop, so plain NATS publishes on their way here may be lost';
+          if (watch.isConnected()) options.logger.warn({ err }, message);
+        },
+      ),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {

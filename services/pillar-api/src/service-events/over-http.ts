@@ -10,8 +10,8 @@ import { readEventRequest } from './http-binding.ts';
 import type { Incoming } from './publish.ts';
 import { inPublishSpan } from './trace.ts';
 
-type PublishParts = AcceptParts & {
-  estate: Estate;
+export type PublishParts = AcceptParts & {
+  estate: Pick<Estate, 'store'>;
   eventRates: RateLimiter;
   config: { eventsPerMinute: number };
 };

@@ -81,7 +81,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,
         admit: (...login) => admit(parts, ...login),
-        take: intake.take,
+        take: config.apiRole === 'api' ? undefined : intake.take,
         fitness: parts.fitness,
       });
       link.exchange = await link.connecting;

@@ -2,30 +2,13 @@ import { type Job, type LeaseTerms, startJob, startJobs } from '@colonnade/servi
 import { pause, untilAborted } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { type DeliveryParts, serveSubscriber } from './deliver.ts';
-import type { Subscriptions } from './exchange.ts';
-import { GROUPS, groupOf, leaseOfGroup, shareLease } from './groups.ts';
+import { GROUPS, groupOf, leaseOfGroup } from './groups.ts';
 import { type Roster, watchRoster } from './roster.ts';
 import { createScan } from './scan.ts';
 import { createWorkers, type Workers } from './workers.ts';
 
 /** How often a process checks which groups it should serve. */
 const BALANCE_MS = 1000;
-
-/** The job that delivers this process's share of the events. A round lasts as long as the lease is held. */
-export function deliveryJob(
-  subscriptions: Pick<Subscriptions, 'deliveryParts' | 'closeAfter'>,
-  lease: LeaseTerms,
-  telemetry: DeliveryTelemetry,
-): Job {
-  return {
-    everyMs: 1000,
-    when: () => subscriptions.deliveryParts() !== undefined,
-    lease: shareLease(lease),
-    run: ({ signal }) =>
-      subscriptions.closeAfter(deliverEvents(subscriptions.deliveryParts() as DeliveryParts, lease, signal)),
-    ...reportDelivery(telemetry),
-  };
-}
 
 export function reportDelivery(
   telemetry: DeliveryTelemetry,
@@ -37,7 +20,12 @@ export function reportDelivery(
   };
 }
 
-async function deliverEvents(parts: DeliveryParts, lease: LeaseTerms, signal: AbortSignal): Promise<void> {
+/** Delivers this process's share of the events until the signal aborts. */
+export async function deliverEvents(
+  parts: DeliveryParts,
+  lease: LeaseTerms,
+  signal: AbortSignal,
+): Promise<void> {
   const { exchange, telemetry } = parts;
   const whileConnected = { everyMs: 1000, when: () => exchange.isConnected(), ...reportDelivery(telemetry) };
   const readRoster = watchRoster(parts.store);
@@ -70,7 +58,7 @@ async function deliverEvents(parts: DeliveryParts, lease: LeaseTerms, signal: Ab
   await using _jobs = startJobs(
     {
       ...Object.fromEntries(GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
-      scanStreams: { ...whileConnected, everyMs: 100, backoff: { firstMs: 1000 }, run: scan.read },
+      scanStreams: { ...reportDelivery(telemetry), everyMs: 100, backoff: { firstMs: 1000 }, run: scan.read },
       matchWorkers: { ...whileConnected, run: () => matchWorkers(parts, workers, readRoster) },
       // One process is enough for this.
       disconnectRevoked: {
