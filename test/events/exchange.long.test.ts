@@ -11,8 +11,8 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { connectExchange } from '@colonnade/bus';
 import { serviceEventSubject } from '@colonnade/contracts';
-import { jetstream, jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
-import { connect, headers, nkeyAuthenticator } from '@nats-io/transport-node';
+import { jetstream } from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
@@ -63,7 +63,7 @@ after(async () => {
   await world[Symbol.asyncDispose]();
   server.close();
 });
-const { as, admin, login, register } = outsideOf(world.stack);
+const { as, admin, login, register, withStreams } = outsideOf(world.stack);
 
 /** Registers a service that subscribes to its own events. */
 const echo = (id: string, more: object = {}) =>
@@ -74,19 +74,6 @@ const echo = (id: string, more: object = {}) =>
 const note = (id: string) => ({ id, type: 'Note' });
 const idsOf = (events: readonly { id: string }[]) => events.map(({ id }) => id);
 const stateOf = (id: string) => admin(`GET /services/${id}/subscription`);
-
-const withStreams = async <T>(
-  user: 'provisioner' | 'pillar-api',
-  work: (streams: StreamAPI) => Promise<T>,
-) => {
-  const authenticator = nkeyAuthenticator(Buffer.from(world.stack.secrets.busNkeys[user].seed));
-  await using nats = await connect({
-    servers: world.stack.nats.url,
-    authenticator,
-    inboxPrefix: `_INBOX.${user}`,
-  });
-  return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
-};
 
 describe('the exchange', { concurrency: 3 }, () => {
   test('a webhook gets signed events, and a refused event is retried, becomes a dead letter, and is replayed', async () => {
@@ -217,6 +204,12 @@ describe('the exchange', { concurrency: 3 }, () => {
       [quoted.id, quoted.tracestate, last.id, last.region],
       ['quoted', 'a=b', 'nats-binary', 'süd'],
     );
+  });
+
+  test("a publisher's trace reaches the subscriber while tracing is off", async () => {
+    const host = await echo('traced');
+    await host.call('POST /events', note('short'), { traceparent: TRACE, tracestate: 'a=b' });
+    assert.partialDeepStrictEqual(await host.receive(1), [{ traceparent: TRACE, tracestate: 'a=b' }]);
   });
 
   test('a CloudEvent is not given data or a content type that it lacked, and questionable input gets a warning', async () => {

@@ -11,10 +11,12 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { watchHangUp } from '../http/hang-up.ts';
 import { implement, type Route } from '../http/route.ts';
 import { callingService } from '../service-events/accept.ts';
 import { type PublishParts, publishRoute } from '../service-events/over-http.ts';
 import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
+import { tracePolled } from '../subscriptions/trace.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
@@ -83,13 +85,23 @@ function pullRoutes({ estate, subscriptions }: PullParts): readonly Route[] {
   const subscriberFor = async (principal: Principal) =>
     requireSubscriber((await callingService(estate, principal)).service);
   return [
-    implement('POST /events/next', async ({ principal, body: { limit = 10, wait_s: waitS = 0 } = {} }) => {
+    implement('POST /events/next', async ({ principal, body = {} }, reply) => {
+      const { limit = 10, wait_s: waitS = 0 } = body;
       const subscriber = await subscriberFor(principal);
       if (subscriber.wants.webhook !== undefined)
         throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
-      const events = await subscriptions.withInbox(subscriber, (inbox) => inbox.take(limit, waitS * 1000));
-      // Check again, because the host may have been revoked during the wait.
-      await subscriberFor(principal);
+      const hungUp = watchHangUp(reply);
+      const events = await subscriptions.withInbox(subscriber, async (inbox) => {
+        const taken = await inbox.take(limit, waitS * 1000, hungUp);
+        // Check again, because the host may have been revoked during the wait.
+        await subscriberFor(principal).catch((thrown) => {
+          inbox.giveBack(taken);
+          throw thrown;
+        });
+        if (hungUp.aborted) inbox.giveBack(taken.splice(0));
+        return taken;
+      });
+      tracePolled(subscriber.service, events);
       return {
         body: {
           items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),

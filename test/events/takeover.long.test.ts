@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ServiceProcess, Stack } from '@colonnade/embedded';
+import { readStream } from '../../packages/bus/src/read-stream.ts';
+import { GROUPS, groupOf } from '../../services/pillar-api/src/subscriptions/groups.ts';
+import { soakTest } from '../support/soak-test.ts';
+import { stackForTests } from '../support/stack.ts';
+import { installRelease, RELEASES } from '../upgrade/release.ts';
+import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
+import { eventually } from './patience.ts';
+import { outsideOf } from './world.ts';
+
+const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };
+const NAMES = Array.from({ length: 100 }, (_, at) => `reader-${at}`);
+/** One subscriber in each group. */
+const READERS = GROUPS.map((group) => NAMES.find((name) => groupOf(name) === group) ?? assert.fail());
+const GAP = 'colonnade.subscription.gap.v1';
+
+type Company = Awaited<ReturnType<typeof startCompany>>;
+
+/** Starts a stack whose own pillar-api delivers nothing, with a stream so small that it must be trimmed all the time. */
+async function startCompany(owned: AsyncDisposableStack) {
+  const { stack } = owned.use(
+    await stackForTests({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
+  );
+  const outside = outsideOf(stack);
+  const nats = owned.use(await connectToInboxes(stack));
+  await outside.withStreams('provisioner', (streams) =>
+    streams.update('EVENTS_EXTERNAL', { max_bytes: 64 * 1024 }),
+  );
+  const shop = await outside.register('shop', { types: [{ type: 'note' }, { type: 'other' }] });
+  const subscribe = (id: string, pattern: string) =>
+    outside.admin('POST /services', { id, types: [], subscription: { events: [pattern] } });
+  for (const id of READERS) await subscribe(id, 'shop:note');
+  for (const id of ['fickle', 'bystander']) await subscribe(id, 'shop:other');
+  const sent: string[] = [];
+  const publish = async () => {
+    const event = { id: `n${sent.length}`, type: 'note', data: 'x'.repeat(400) };
+    await eventually(
+      `room for ${event.id}`,
+      async () => (await shop.call('POST /events', event)).status < 300,
+    );
+    sent.push(event.id);
+  };
+  /** Lists the first copy of each event in an inbox, and any gaps. */
+  const readInbox = async (id: string): Promise<string[]> => {
+    const range = { limit: 500, subject: `colonnade.inbox.v1.${id}.event` };
+    const found = new Set<string>();
+    for (let afterSeq: number | undefined = 0; afterSeq !== undefined; ) {
+      const page = await readStream(nats, `INBOX_${id}`, { ...range, from: { afterSeq } });
+      for (const event of page.map(({ payload }) => JSON.parse(Buffer.from(payload).toString())))
+        found.add(event.type === GAP ? GAP : event.id);
+      afterSeq = page.at(-1)?.seq;
+    }
+    return [...found];
+  };
+  const untilIn = (id: string, event: string) =>
+    eventually(`${event} in the inbox of ${id}`, async () => (await readInbox(id)).includes(event));
+  return {
+    ...outside,
+    stack,
+    sent,
+    publish,
+    readInbox,
+    untilIn,
+    start: async (root?: string) => owned.use(await startDeliverer(stack, env, root)),
+    /** Waits until every reader has an event that has yet to be published. */
+    async untilFlowing() {
+      const next = `n${sent.length + 1}`;
+      for (const id of READERS) await untilIn(id, next);
+    },
+  };
+}
+
+/** Publishes throughout `work`, and then checks that every event has entered every inbox in order. */
+async function underLoad({ publish, sent, untilIn, readInbox }: Company, work: () => Promise<void>) {
+  let isDone = false;
+  const keepPublishing = async () => {
+    while (!isDone || sent.length < 100) await publish().then(() => sleep(150));
+  };
+  const working = work().finally(() => {
+    isDone = true;
+  });
+  await Promise.all([working, keepPublishing()]);
+  for (const id of READERS) {
+    await untilIn(id, sent.at(-1) ?? '');
+    assert.deepEqual(await readInbox(id), sent);
+  }
+  assert.deepEqual(await readInbox('bystander'), []);
+}
+
+async function untilBalanced(...processes: ServiceProcess[]) {
+  for (const one of processes)
+    await eventually(
+      'an even share of the groups',
+      async () => (await sumSeries(one, 'delivery_groups')) === GROUPS.length / processes.length,
+    );
+}
+
+/** Suspends a process at a moment when it does not hold SQLite's write lock, which would stop the others too. */
+async function freeze({ storePath }: Stack, victim: ServiceProcess): Promise<AsyncDisposable> {
+  using store = new DatabaseSync(storePath, { timeout: 200 });
+  const thaw = () => victim.kill('SIGCONT');
+  await eventually('a moment between writes', async () => {
+    await thaw().then(() => sleep(50));
+    await victim.kill('SIGSTOP');
+    store.exec('BEGIN IMMEDIATE; ROLLBACK');
+    return true;
+  });
+  return { [Symbol.asyncDispose]: thaw };
+}
+
+/** Changes a pattern, and freezes and then kills `victim`. */
+async function disturb(company: Company, survivor: ServiceProcess, victim: ServiceProcess) {
+  const { admin, sent, untilFlowing } = company;
+  await untilBalanced(survivor, victim);
+  await untilFlowing();
+  for (const one of [survivor, victim])
+    await eventually('deliveries by both', async () => (await sumSeries(one, 'events_delivered_total')) > 0);
+  await admin('PUT /services/fickle/subscription', { events: ['shop:*'] }, { 'if-match': '*' });
+  const firstOwed = sent.length + 1;
+  {
+    await using _frozen = await freeze(company.stack, victim);
+    await untilFlowing();
+  }
+  await untilBalanced(survivor, victim);
+  await untilFlowing();
+  await victim.kill('SIGKILL');
+  await untilFlowing();
+  const owed = sent.slice(firstOwed);
+  await company.untilIn('fickle', owed.at(-1) ?? '');
+  assert.deepEqual(
+    (await company.readInbox('fickle')).filter((id) => owed.includes(id)),
+    owed,
+  );
+}
+
+test('two processes share the subscribers, and freezing or killing one loses nothing and keeps the order', async (t) => {
+  await using owned = new AsyncDisposableStack();
+  const company = await startCompany(owned);
+  const [survivor, victim] = await Promise.all([company.start(), company.start()]);
+  await underLoad(company, () => disturb(company, survivor, victim));
+
+  await t.test('an event that is never acknowledged becomes a dead letter', async () => {
+    const host = await company.register('careless', { subscription: { events: ['shop:note'] } });
+    await company.publish();
+    await eventually('the dead letter', async () => {
+      await host.call('POST /events/next', { wait_s: 1 });
+      return (await sumSeries(survivor, 'events_dead_total{subscriber="careless"')) > 0;
+    });
+    assert.equal((await company.admin('GET /services/careless/subscription')).dead_letters, 1);
+  });
+
+  await t.test('purging an event before the scan has read it gives a gap', async () => {
+    {
+      await using _frozen = await freeze(company.stack, survivor);
+      await company.publish();
+      await company.withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
+    }
+    for (const id of READERS) await company.untilIn(id, GAP);
+  });
+});
+
+soakTest('an upgrade from 0.5.0 and a rollback under load lose nothing and keep the order', async () => {
+  const release = await installRelease(RELEASES['0.5']);
+  await using owned = new AsyncDisposableStack();
+  const company = await startCompany(owned);
+  const old = await company.start(release);
+  await underLoad(company, async () => {
+    await company.untilFlowing();
+    const [survivor, victim] = await Promise.all([company.start(), company.start()]);
+    await company.untilFlowing();
+    for (const one of [survivor, victim]) assert.equal(await sumSeries(one, 'delivery_groups'), 0);
+    await old.kill('SIGTERM');
+    await disturb(company, survivor, victim);
+    await old.restart();
+    await company.untilFlowing();
+    await untilBalanced(survivor);
+    await survivor.kill('SIGTERM');
+    await company.untilFlowing();
+  });
+});
