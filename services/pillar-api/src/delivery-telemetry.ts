@@ -17,6 +17,7 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
   const groups = metrics.gauge(
     'api_delivery_groups',
     'Groups of subscribers that this process serves, out of eight',
+    [],
   );
   const warn = (kind: string, fields: object, text: string, count = 1) => {
     faults.inc({ kind }, count);

@@ -75,7 +75,7 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
     dropOld,
     async read(range) {
       const next = range.afterSeq + 1;
-      const [, pending] = reading.entries().find(([other]) => covers(other, next)) ?? [];
+      const [, pending] = [...reading].find(([other]) => covers(other, next)) ?? [];
       if (pending !== undefined && !kept.has(next)) await pending;
       const known = recall(range);
       if (known !== undefined) return known;
