@@ -12,7 +12,7 @@ export type EventsFeature = ReturnType<typeof addEvents>;
 export function addEvents(base: Base) {
   const { stack, config, jobStore, bus, jobs } = base;
   // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
-  const eventSchemas = stack.use(createSchemas({ maxWaiting: 2048, maxWaitingOfOne: 512 }));
+  const eventSchemas = stack.use(createSchemas({ maxWaiting: 2048, maxWaitingOfOne: 512, batchSize: 64 }));
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
   const room: Room = createRoom({
     bus,

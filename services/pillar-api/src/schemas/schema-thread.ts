@@ -9,10 +9,12 @@ import type { LeftOut } from './with-defaults.ts';
 export type SchemaJob =
   | { kind: 'check'; schema: string }
   | { kind: 'faults'; schema: string; instance: string }
+  | { kind: 'batch'; jobs: readonly SchemaJob[] }
   | ({ kind: 'cases' } & Cases)
   | { kind: 'put'; schema: string; saved: [string, string][] };
 export type SchemaAnswer =
   | { faults: readonly Fault[] }
+  | { answers: readonly SchemaAnswer[] }
   | { cases: readonly (readonly Fault[])[] }
   | { schema: string; applied: string[]; leftOut: LeftOut[] };
 export type SchemaReply =

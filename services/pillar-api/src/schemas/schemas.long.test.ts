@@ -76,3 +76,18 @@ test('tells a caller that has waited too long to try again', async () => {
   await assert.rejects(schemas.check('two', true), { code: 'overloaded', message: /within 200 ms/u });
   await stuck;
 });
+
+test('in a batch, each value gets its own result, and only an endless one fails', async () => {
+  await using schemas = createSchemas({ batchSize: 8, waitLimitMs: 60_000 });
+  const check = (...texts: string[]) =>
+    Promise.all(
+      texts.map((text) =>
+        schemas.faultsOf('one', { pattern: '^(a+)+$' }, text).then(
+          ({ length }) => length,
+          ({ code }) => code,
+        ),
+      ),
+    );
+  assert.deepEqual(await check('a', 'b', 'a', 'a', 'b'), [0, 1, 0, 0, 1]);
+  assert.deepEqual(await check('a', 'b', `${'a'.repeat(60)}b`, 'a'), [0, 1, 'unprocessable', 0]);
+});

@@ -54,6 +54,8 @@ export type SchemaLimits = {
   waitLimitMs: number;
   maxWaiting: number;
   maxWaitingOfOne: number;
+  /** How many waiting validations go to the thread together. Each trip takes a whole turn of the event loop. */
+  batchSize: number;
 };
 
 const DEFAULT_LIMITS: SchemaLimits = {
@@ -61,6 +63,7 @@ const DEFAULT_LIMITS: SchemaLimits = {
   waitLimitMs: 5000,
   maxWaiting: 64,
   maxWaitingOfOne: 16,
+  batchSize: 1,
 };
 const MAX_REMEMBERED = 256;
 /**
@@ -68,14 +71,24 @@ const MAX_REMEMBERED = 256;
  */
 const REMEMBERED_MS = 600_000;
 
-type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer: NodeJS.Timeout };
+type Waiting = {
+  caller: string;
+  isLate?: true;
+  job: SchemaJob;
+  done: PromiseWithResolvers<SchemaAnswer>;
+  timer: NodeJS.Timeout;
+};
 
 export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
-  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne } = { ...DEFAULT_LIMITS, ...options };
+  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne, batchSize } = {
+    ...DEFAULT_LIMITS,
+    ...options,
+  };
   const queue = createFairQueue<Waiting>();
   const tooMuch = createLimitFailureCache();
   let thread: SchemaThread | undefined;
   let isBusy = false;
+  let turnsWithoutBatches = 0;
 
   const answer = async (job: SchemaJob): Promise<SchemaAnswer> => {
     tooMuch.refuse(job);
@@ -93,12 +106,29 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
       throw thrown;
     }
   };
+  const answerOne = async ({ job, done, timer }: Waiting): Promise<void> => {
+    clearTimeout(timer);
+    turnsWithoutBatches -= 1;
+    await answer(job).then(done.resolve, done.reject);
+  };
+  const answerBatch = async (batch: Waiting[]): Promise<void> => {
+    // After an error, the jobs run again one by one, and only the one that caused it fails.
+    const all = await answer({ kind: 'batch', jobs: batch.map(({ job }) => job) }).catch(() => undefined);
+    for (const one of all && 'answers' in all ? all.answers : []) {
+      const waiting = batch.shift();
+      clearTimeout(waiting?.timer);
+      waiting?.done.resolve(one);
+    }
+    for (const waiting of batch) if (!waiting.isLate) queue.add(waiting.caller, waiting);
+    turnsWithoutBatches = batch.length > 0 ? batchSize : 0;
+  };
   const next = async (): Promise<void> => {
-    const waiting = isBusy ? undefined : queue.take();
-    if (waiting === undefined) return;
+    const first = isBusy ? undefined : queue.take();
+    if (first === undefined) return;
     isBusy = true;
-    clearTimeout(waiting.timer);
-    await answer(waiting.job).then(waiting.done.resolve, waiting.done.reject);
+    const length = turnsWithoutBatches > 0 ? 0 : Math.min(queue.length, batchSize - 1);
+    const others = Array.from({ length }).flatMap(() => queue.take() ?? []);
+    await (length === 0 ? answerOne(first) : answerBatch([first, ...others]));
     isBusy = false;
     void next();
   };
@@ -109,10 +139,11 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
       throw busy('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaAnswer>();
     const timer = setTimeout(() => {
+      waiting.isLate = true;
       queue.remove(caller, waiting);
       done.reject(busy(`the schema could not be checked within ${waitLimitMs} ms`));
     }, waitLimitMs);
-    const waiting: Waiting = { job, done, timer };
+    const waiting: Waiting = { caller, job, done, timer };
     queue.add(caller, waiting);
     void next();
     return await done.promise;

@@ -24,24 +24,44 @@ function reply(job: SchemaJob): SchemaReply {
 }
 
 function run(job: SchemaJob): SchemaAnswer {
+  if (job.kind === 'batch') return runBatch(job.jobs);
+  if (job.kind === 'faults') return { faults: openKept(job.schema).faultsOf(read(job.instance)) };
   if (job.kind === 'cases') return runCases(job);
   const validator = openSchema(read(job.schema), workerData as PatternNote);
   if (job.kind === 'check') {
     refuseUnreliable(validator.index);
     return { faults: [] };
   }
-  if (job.kind === 'faults') return { faults: validator.faultsOf(read(job.instance)) };
   const saved = new Map(job.saved.map(([name, text]) => [name, read(text)]));
   const { schema, ...rest } = putDefaults(validator, saved);
   return { ...rest, schema: orderedText(schema) };
 }
 
-function runCases({ schema, former, cases }: Cases): SchemaAnswer {
-  const now = openKept(schema);
-  return { cases: cases.map((one) => findNewFaults(now, () => openKept(former), one)) };
+const BATCH_MS = 100;
+
+/** Stops early if the jobs are slow, because the whole batch has only one job's time limit. */
+function runBatch(jobs: readonly SchemaJob[]): SchemaAnswer {
+  const endMs = performance.now() + BATCH_MS;
+  const answers: SchemaAnswer[] = [];
+  for (const job of jobs) if (performance.now() < endMs) answers.push(run(job));
+  return { answers };
 }
 
-/** Caches validators, because the same few schemas recur for each page of minions. */
+function runCases({ schema, former, cases }: Cases): SchemaAnswer {
+  const now = openReliable(schema);
+  return { cases: cases.map((one) => findNewFaults(now, () => openReliable(former), one)) };
+}
+
+const reliable = new WeakSet<Validator>();
+
+function openReliable(text: string): Validator {
+  const validator = openKept(text);
+  if (!reliable.has(validator)) refuseUnreliable(validator.index);
+  reliable.add(validator);
+  return validator;
+}
+
+/** Caches validators, because the same schemas recur for each event and each page of minions. */
 const kept = new Map<string, Validator>();
 const MOST_KEPT = 256;
 /** Enough for sixteen maximum-size schemas. Their compiled code must fit in the thread's memory. */
@@ -52,7 +72,6 @@ function openKept(text: string): Validator {
   const known = kept.get(text);
   if (known !== undefined) return known;
   const validator = openSchema(read(text), workerData as PatternNote);
-  refuseUnreliable(validator.index);
   kept.set(text, validator);
   keptChars += text.length;
   for (const oldest of kept.keys()) {
