@@ -41,6 +41,9 @@ export async function startInstallation(
   const { told, redisPort } = owner.use(
     await startAsUser(program, dir, ['--empty', '--exchange', String(await freePort())], {
       ...SETTINGS,
+      // These defaults have been raised since 0.5.0, so give every version the same values.
+      EVENTS_PER_MINUTE: '600',
+      EVENTS_MAX_MIB: '256',
       ...settings,
     }),
   );

@@ -3,12 +3,14 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { stackForTests } from '../support/stack.ts';
+import { startDeliverer, sumSeries } from './deliverers.ts';
 import { eventually } from './patience.ts';
 import { outsideOf } from './world.ts';
 
+const POLICY = path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml');
 const world = await stackForTests({
   exchangePort: 0,
-  auditPolicyFile: path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml'),
+  auditPolicyFile: POLICY,
   env: { API_ROLE: 'api' },
 });
 after(() => world[Symbol.asyncDispose]());
@@ -21,13 +23,9 @@ const order = (id: string) => ({ id, type: 'order', data: { total: 1 } });
 const shop = await register('shop', { types, subscription: { events: ['shop:*'] } });
 const isUndelivered = async () => (await admin('GET /health')).text.includes('No pillar-api delivers events');
 
-async function readMetrics({ url }: { url: string }): Promise<string> {
-  const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
-  return await (await fetch(`${url}/metrics`, { headers })).text();
-}
-
 test('a burst of events with schemas gets neither them nor a pillar write refused', async () => {
   const hosts = await Promise.all([1, 2, 3, 4, 5].map((n) => register(`burst${n}`, { types })));
+  await admin('PUT /review', { enabled: true });
   const saved = await admin('PUT /schemas/root:sums', { schema }, { 'if-none-match': '*' });
   assert.equal(saved.status, 201, saved.text);
   const burst = hosts.flatMap((host) =>
@@ -51,10 +49,10 @@ test('the api role accepts events only over HTTP and delivers none, which health
 });
 
 test('the events role accepts, counts and delivers events, and serves nothing else', async () => {
-  const api = await stack.startApi({ API_ROLE: 'events' });
+  await using api = await startDeliverer(stack, { API_ROLE: 'events', AUDIT_POLICY_FILE: POLICY });
   const outside = outsideOf({ ...stack, api });
   const call = outside.as(shop.token);
-  await eventually('all groups', async () => /delivery_groups\S* 8\n/u.test(await readMetrics(api)));
+  await eventually('all groups', async () => (await sumSeries(api, 'delivery_groups')) === 8);
   for (let batch = 0; batch < 20; batch += 1) {
     const { status, text } = await call(
       'POST /events',
@@ -70,9 +68,8 @@ test('the events role accepts, counts and delivers events, and serves nothing el
   assert.equal((await shop.receive(2002)).length, 2002);
   assert.equal((await call('POST /events/next', {})).status, 200);
 
-  const metrics = await readMetrics(api);
-  assert.match(metrics, /events_published_total\{publisher="shop".*\} 2001\n/u);
-  assert.match(metrics, /events_refused_total\{publisher="shop",reason="unprocessable".*\} 2\n/u);
+  assert.equal(await sumSeries(api, 'events_published_total{publisher="shop"'), 2001);
+  assert.equal(await sumSeries(api, 'events_refused_total{publisher="shop",reason="unprocessable"'), 2);
   const { status, detail } = await outside.admin('GET /masters');
   assert.equal(status, 404);
   assert.match(detail, /API_ROLE=events/u);
@@ -84,7 +81,7 @@ test('with the example policy, only the refused publish has an audit record', as
     const lines = (await readFile(stack.auditLog, 'utf8'))
       .split('\n')
       .filter((line) => line.includes('"requestURI":"/events'));
-    return lines.some((line) => line.includes('"wrong"')) && lines.map((line) => JSON.parse(line));
+    return lines.some((line) => line.includes('"wrong"')) ? lines.map((line) => JSON.parse(line)) : undefined;
   });
   assert.deepEqual(
     records.map(({ objectRef, responseStatus }) => [objectRef.namespace, responseStatus?.code]),

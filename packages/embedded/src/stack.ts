@@ -93,8 +93,6 @@ export type Stack = AsyncDisposable & {
   rotator: ServiceProcess | undefined;
   /** Adds another merger to the group. */
   startMerger(): Promise<ServiceProcess>;
-  /** Starts another pillar-api, whose settings override those of the stack. */
-  startApi(settings?: ServiceEnv): Promise<ServiceProcess>;
 };
 
 /**
@@ -126,12 +124,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const [nats, redis, exchange] = await useAll(started, startingServers);
   await provisionWithRetries(nats, secrets, options);
 
-  const launch = async (
-    name: LaunchedService['name'],
-    env: Record<string, string>,
-    index = 0,
-    last: ServiceEnv = {},
-  ) => {
+  const launch = async (name: LaunchedService['name'], env: Record<string, string>, index = 0) => {
     const more =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     const service = await startService({
@@ -139,7 +132,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
       report,
       portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
       logFile: path.join(logs, index === 0 ? `${name}.log` : `${name}-${index}.log`),
-      env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more, ...last },
+      env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more },
     });
     return announce(name, service);
   };
@@ -169,9 +162,8 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();
-  // Processes that start later must be stopped too, so they get their own disposal stack.
+  // Mergers that start later must be stopped too, so they get their own disposal stack.
   const later = new AsyncDisposableStack();
-  let apis = 1;
   return {
     dir,
     storePath,
@@ -187,11 +179,6 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     api,
     mergers,
     rotator,
-    async startApi(settings) {
-      apis += 1;
-      const env = { ...apiEnv(storePath, secrets, 0), ...exchange?.apiEnv };
-      return later.use(await launch('pillar-api', env, apis, settings));
-    },
     async startMerger() {
       const merger = await launchMerger(mergers.length + 1);
       mergers.push(later.use(merger));

@@ -68,6 +68,8 @@ defaults
   mode http
   # A pillar-api that stops closes idle connections, and a request on one of them would be lost.
   option http-server-close
+  # Passes a hang-up on, so that an abandoned poll takes no event.
+  option abortonclose
   timeout connect 2s
   timeout check 5s
   timeout http-request 30s
