@@ -1,13 +1,15 @@
-import type { Bus, StoredMessage, StreamSpace } from '@colonnade/bus';
-import { eventNameOf, LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { Bus, DurableMessage, StoredMessage, StreamSpace } from '@colonnade/bus';
+import { eventNameOf, LIMITS, SERVICE_EVENTS_STREAM, traceOfHeaders } from '@colonnade/contracts';
 import { countByService } from './trim.ts';
 
 /** An allowance for an event's headers and the server's own record. */
 const OVERHEAD_BYTES = 128;
 
 /** Estimates the space that an event takes up in the stream. */
-export function bytesOf({ subject, payload }: Pick<StoredMessage, 'subject' | 'payload'>): number {
-  return subject.length + payload.length + OVERHEAD_BYTES;
+export function bytesOf(message: StoredMessage | DurableMessage): number {
+  const trace = 'msgId' in message ? message.headers : traceOfHeaders(message.headers);
+  const headers = Object.entries(trace ?? {}).map(([name, value]) => `${name}: ${value}\r\n`);
+  return message.subject.length + headers.join('').length + message.payload.length + OVERHEAD_BYTES;
 }
 
 /**
