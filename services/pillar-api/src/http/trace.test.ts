@@ -12,6 +12,7 @@ test('a span has the scheme and the path, but neither the query nor a path that 
       return { run: (work) => work(), end() {} };
     },
     current: () => undefined,
+    annotate() {},
   });
   await using app = Fastify();
   traceRequests(app, []);
