@@ -3,6 +3,7 @@ export const SETTING_NAMES = {
   'pillar-api': [
     'HTTP_HOST',
     'HTTP_PORT',
+    'API_ROLE',
     'STORE_URL',
     'STORE_USER',
     'STORE_PASSWORD',
