@@ -34,7 +34,7 @@ const link = net.createServer((client) => {
 await once(link.listen(0, '127.0.0.1'), 'listening');
 owned.defer(() => void link.close());
 const NATS_URL = `nats://127.0.0.1:${(link.address() as net.AddressInfo).port}`;
-const api = owned.use(await startDeliverer(stack, { ...env, NATS_URL }, process.env.OLD));
+const api = owned.use(await startDeliverer(stack, { ...env, NATS_URL }));
 const nats = owned.use(await connectToInboxes(stack));
 const { consumers, streams } = await jetstreamManager(nats);
 const { admin, register } = outsideOf({ ...stack, api });
@@ -76,12 +76,11 @@ test('subscribers that do not match cost no requests, and their positions are st
         if (subject.includes('idle-')) counts.idleRequests += 1;
       },
     });
-  if (!process.env.OLD)
-    await eventually('a second in which most inboxes are left alone', async () => {
-      counts.idleRequests = 0;
-      await sleep(1100);
-      return counts.idleRequests < IDLE / 2;
-    });
+  await eventually('a second in which most inboxes are left alone', async () => {
+    counts.idleRequests = 0;
+    await sleep(1100);
+    return counts.idleRequests < IDLE / 2;
+  });
 
   Object.assign(counts, { streamReads: 0, idleRequests: 0 });
   const beganMs = performance.now();

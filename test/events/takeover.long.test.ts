@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { glob, rm } from 'node:fs/promises';
+import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -160,6 +162,23 @@ test('two processes share the subscribers, and freezing or killing one loses not
       await company.withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
     }
     for (const id of READERS) await company.untilIn(id, GAP);
+  });
+
+  await t.test('a stream that was lost and recreated gives a gap, and is then read from its start', async () => {
+    await company.register('newcomer', { subscription: { events: ['shop:note'] } });
+    await company.publish();
+    await company.untilIn('newcomer', company.sent.at(-1) ?? '');
+    const { stack, withStreams } = company;
+    const { config } = await withStreams('provisioner', (streams) => streams.info('EVENTS_EXTERNAL'));
+    await stack.nats.kill('SIGKILL');
+    for await (const folder of glob(`nats/**/streams/${config.name}`, { cwd: stack.dir }))
+      await rm(path.join(stack.dir, folder), { recursive: true });
+    await stack.nats.restart();
+    await withStreams('provisioner', (streams) => streams.add(config));
+    await company.publish();
+    const [before, after = ''] = company.sent.slice(-2);
+    await company.untilIn('newcomer', after);
+    assert.deepEqual(await company.readInbox('newcomer'), [before, GAP, after]);
   });
 });
 

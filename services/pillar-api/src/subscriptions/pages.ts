@@ -9,7 +9,8 @@ export type Page = { page: StoredMessage[]; untilSeq: number };
 export type SharedPages = {
   /** Like `readPage`, but reuses events that were read in the last few seconds or are being read now. */
   read(range: PageRange): Promise<Page>;
-  dropOld(): void;
+  /** Forgets old pages, and stops offering events that have left the start of the stream. */
+  expire(firstSeq: number): void;
 };
 
 const KEEP_MS = 5000;
@@ -42,6 +43,7 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
   const kept = new Map<number, { message: StoredMessage; atMs: number }>();
   const reading = new Map<PageRange, Promise<Page>>();
   let keptBytes = 0;
+  let removedUntil = 0;
 
   const dropOld = (): void => {
     const oldMs = performance.now() - KEEP_MS;
@@ -52,6 +54,7 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
     }
   };
   const recall = ({ afterSeq, endSeq, limit }: PageRange): Page | undefined => {
+    if (afterSeq < removedUntil) return undefined;
     const page: StoredMessage[] = [];
     for (let bytes = 0; bytes < PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq); ) {
       const message = kept.get(afterSeq + page.length + 1)?.message;
@@ -72,7 +75,10 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
     return found;
   };
   return {
-    dropOld,
+    expire(firstSeq) {
+      removedUntil = firstSeq - 1;
+      dropOld();
+    },
     async read(range) {
       const next = range.afterSeq + 1;
       const [, pending] = [...reading].find(([other]) => covers(other, next)) ?? [];

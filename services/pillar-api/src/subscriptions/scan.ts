@@ -60,11 +60,11 @@ async function readStep(
   source: Source,
   before: Scanned | undefined,
 ): Promise<Step | undefined> {
-  before?.pages.dropOld();
   const ends = await bus.readStreamEnds(source);
   if (before === undefined || !continues(before.ends, ends))
     return { source, ends, pages: sharePages(bus, source) };
   const { pages } = before;
+  pages.expire(ends.firstSeq);
   const afterSeq = before.ends.lastSeq;
   const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
   if (untilSeq === afterSeq) return undefined;
