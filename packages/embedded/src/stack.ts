@@ -43,8 +43,9 @@ export type StackOptions = {
   auditWebhookFile?: string | undefined;
   /** The space for files shared between minions. Defaults to none. */
   maxSharedFilesBytes?: number;
-  /** The sizes of the EVENTS and AUDIT streams. A stream that is already larger keeps its size. */
+  /** The sizes of EVENTS, EVENTS_EXTERNAL and AUDIT. A stream that is already larger keeps its size. */
   eventsMib?: number | undefined;
+  serviceEventsMib?: number | undefined;
   auditMib?: number | undefined;
   /** Extra environment variables, either the same for all services or computed for each. */
   env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
@@ -298,7 +299,13 @@ async function provisionWithRetries(
 async function provision(
   nats: NatsServer,
   secrets: InstallationSecrets,
-  { auditWebhookFile, maxSharedFilesBytes, eventsMib = 256, auditMib = 2048 }: Omit<StackOptions, 'report'>,
+  {
+    auditWebhookFile,
+    maxSharedFilesBytes,
+    eventsMib,
+    serviceEventsMib,
+    auditMib = 2048,
+  }: Omit<StackOptions, 'report'>,
 ): Promise<void> {
   const silent = { info: () => {}, warn: () => {}, error: () => {} };
   await using bus = await connectBus({
@@ -308,8 +315,17 @@ async function provision(
     name: 'provisioner',
     logger: silent,
   });
-  const settings = { maxSharedFilesBytes, replicas: 1, auditWebhook: auditWebhookFile !== undefined };
-  const sizes = { maxEventsBytes: eventsMib * MIB, maxAuditBytes: auditMib * MIB };
+  const settings = {
+    maxSharedFilesBytes,
+    replicas: 1,
+    auditWebhook: auditWebhookFile !== undefined,
+    hasDefaultEventSizes: (eventsMib ?? serviceEventsMib) === undefined,
+  };
+  const sizes = {
+    maxEventsBytes: (eventsMib ?? 256) * MIB,
+    maxServiceEventsBytes: serviceEventsMib && serviceEventsMib * MIB,
+    maxAuditBytes: auditMib * MIB,
+  };
   const { changes } = await bus.planStreams({ ...settings, ...sizes });
   const larger = Object.entries(sizes).filter(
     ([name]) => !changes.some(({ removedBy }) => removedBy === name),

@@ -52,25 +52,43 @@ export type SchemaLimits = {
   timeLimitMs: number;
   /** How long a validation may wait in the queue. */
   waitLimitMs: number;
+  maxWaiting: number;
+  maxWaitingOfOne: number;
+  /** How many waiting validations go to the thread together. Each trip takes a whole turn of the event loop. */
+  batchSize: number;
 };
 
-const LIMITS_MS: SchemaLimits = { timeLimitMs: 1000, waitLimitMs: 5000 };
-const MAX_WAITING = 64;
-const MAX_WAITING_OF_ONE = 16;
+const DEFAULT_LIMITS: SchemaLimits = {
+  timeLimitMs: 1000,
+  waitLimitMs: 5000,
+  maxWaiting: 64,
+  maxWaitingOfOne: 16,
+  batchSize: 1,
+};
 const MAX_REMEMBERED = 256;
 /**
  * How long to remember a validation that exceeded a limit. Entries expire because the machine may just have been busy.
  */
 const REMEMBERED_MS = 600_000;
 
-type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer: NodeJS.Timeout };
+type Waiting = {
+  caller: string;
+  isLate?: true;
+  job: SchemaJob;
+  done: PromiseWithResolvers<SchemaAnswer>;
+  timer: NodeJS.Timeout;
+};
 
 export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
-  const { timeLimitMs, waitLimitMs } = { ...LIMITS_MS, ...options };
+  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne, batchSize } = {
+    ...DEFAULT_LIMITS,
+    ...options,
+  };
   const queue = createFairQueue<Waiting>();
   const tooMuch = createLimitFailureCache();
   let thread: SchemaThread | undefined;
   let isBusy = false;
+  let turnsWithoutBatches = 0;
 
   const answer = async (job: SchemaJob): Promise<SchemaAnswer> => {
     tooMuch.refuse(job);
@@ -88,26 +106,44 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
       throw thrown;
     }
   };
+  const answerOne = async ({ job, done, timer }: Waiting): Promise<void> => {
+    clearTimeout(timer);
+    turnsWithoutBatches -= 1;
+    await answer(job).then(done.resolve, done.reject);
+  };
+  const answerBatch = async (batch: Waiting[]): Promise<void> => {
+    // After an error, the jobs run again one by one, and only the one that caused it fails.
+    const all = await answer({ kind: 'batch', jobs: batch.map(({ job }) => job) }).catch(() => undefined);
+    for (const one of all && 'answers' in all ? all.answers : []) {
+      const waiting = batch.shift();
+      clearTimeout(waiting?.timer);
+      waiting?.done.resolve(one);
+    }
+    for (const waiting of batch) if (!waiting.isLate) queue.add(waiting.caller, waiting);
+    turnsWithoutBatches = batch.length > 0 ? batchSize : 0;
+  };
   const next = async (): Promise<void> => {
-    const waiting = isBusy ? undefined : queue.take();
-    if (waiting === undefined) return;
+    const first = isBusy ? undefined : queue.take();
+    if (first === undefined) return;
     isBusy = true;
-    clearTimeout(waiting.timer);
-    await answer(waiting.job).then(waiting.done.resolve, waiting.done.reject);
+    const length = turnsWithoutBatches > 0 ? 0 : Math.min(queue.length, batchSize - 1);
+    const others = Array.from({ length }).flatMap(() => queue.take() ?? []);
+    await (length === 0 ? answerOne(first) : answerBatch([first, ...others]));
     isBusy = false;
     void next();
   };
   const run = async (caller: string, job: SchemaJob): Promise<SchemaAnswer> => {
     tooMuch.refuse(job);
-    if (queue.length >= MAX_WAITING) throw busy('too many schemas are waiting to be checked');
-    if (queue.lengthOf(caller) >= MAX_WAITING_OF_ONE)
+    if (queue.length >= maxWaiting) throw busy('too many schemas are waiting to be checked');
+    if (queue.lengthOf(caller) >= maxWaitingOfOne)
       throw busy('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaAnswer>();
     const timer = setTimeout(() => {
+      waiting.isLate = true;
       queue.remove(caller, waiting);
       done.reject(busy(`the schema could not be checked within ${waitLimitMs} ms`));
     }, waitLimitMs);
-    const waiting: Waiting = { job, done, timer };
+    const waiting: Waiting = { caller, job, done, timer };
     queue.add(caller, waiting);
     void next();
     return await done.promise;

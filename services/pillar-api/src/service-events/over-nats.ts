@@ -12,7 +12,7 @@ import { inPublishSpan } from './trace.ts';
 export type IntakeParts = AcceptParts & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
-  events: Pick<Events, 'publishesDropped'>;
+  events: Pick<Events, 'publishesDropped' | 'eventsRefused'>;
 };
 
 /**
@@ -32,6 +32,7 @@ export function intakeSteps(parts: IntakeParts, budgetMs: number): IntakeSteps {
       const service = parts.store.getService(name);
       return (publication) => check(parts, service, publication, budgetMs);
     },
+    refused: parts.events.eventsRefused,
     dropped: parts.events.publishesDropped,
   };
 }
