@@ -27,7 +27,11 @@ import {
   SERVICE_EVENTS_SUBJECTS,
 } from '../../packages/contracts/src/events/service-events.ts';
 import { peerSubject } from '../../packages/contracts/src/health/fitness.ts';
-import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks/hooks.ts';
+import {
+  HOOK_HISTORY_PREFIX,
+  HOOK_HISTORY_STREAM,
+  hookRunnerSubject,
+} from '../../packages/contracts/src/hooks/hooks.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
   KMS_SNAPSHOT_SUBJECT,
@@ -96,6 +100,8 @@ export function busPage(): string {
     ),
     '## Fitness',
     `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${code(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
+    '## Hooks on standbys',
+    `hook-runners [share hooks](hook-runner.md#hooks-on-standbys) on ${code(hookRunnerSubject('ADDRESS'))}.`,
     '## Events',
     'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
     table(['type', 'subject', 'published by', 'fields of `data`'], events),

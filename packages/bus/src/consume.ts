@@ -54,8 +54,8 @@ export type ConsumeOptions = {
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
 
-const BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
-const ACK = Buffer.from('+ACK');
+export const BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
+export const ACK = Buffer.from('+ACK');
 const TERM = Buffer.from('+TERM');
 
 /**
@@ -184,7 +184,7 @@ async function acknowledge(
   else reader.answer([last], ACK);
 }
 
-function nakBody(delayMs: number): Uint8Array {
+export function nakBody(delayMs: number): Uint8Array {
   return Buffer.from(`-NAK ${JSON.stringify({ delay: delayMs * 1_000_000 })}`);
 }
 
@@ -222,13 +222,18 @@ export async function consumerState(
  * Counts a consumer's pending pull requests. An idle reader always has one.
  * @throws ColonnadeError `unavailable`, `bus_unavailable`
  */
-export async function countPulls(
+export async function countPulls(connection: NatsConnection, consumer: ConsumerDefinition): Promise<number> {
+  return (await readConsumerInfo(connection, consumer)).num_waiting;
+}
+
+/** @throws ColonnadeError `unavailable`, `bus_unavailable` */
+export async function readConsumerInfo(
   connection: NatsConnection,
   { stream, durable }: ConsumerDefinition,
-): Promise<number> {
+): Promise<ConsumerInfo> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 3000 });
-    return (await manager.consumers.info(stream, durable)).num_waiting;
+    return await manager.consumers.info(stream, durable);
   } catch (thrown) {
     throw fromNatsError(thrown, `${stream} ${durable}`);
   }

@@ -3,6 +3,7 @@ export { busChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
+export type { MessageTask } from './consume-window.ts';
 export type { LastBackup, Placement } from './deploy-notes.ts';
 export type { BucketEntry, Entry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';

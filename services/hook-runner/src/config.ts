@@ -85,6 +85,10 @@ export const hookRunnerSettings = {
   failover: optionalSetting('HOOKS_FAILOVER', oneOf(['first', 'standby']), {
     help: 'For runners on several hosts: `first` on one, `standby` on the others. Needs `HOOKS_HISTORY_COPY`. `colonnade deploy` sets it',
   }),
+  onStandbys: setting('HOOKS_ON_STANDBYS', trueOrFalse, {
+    help: 'Run `external-event` hooks on standbys too. Set it on every runner. Needs `HOOKS_HISTORY_COPY`',
+    default: 'false',
+  }),
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
   ...opsSettings(8086),
@@ -100,6 +104,11 @@ export type HookRunnerConfig = ConfigOf<typeof hookRunnerSettings>;
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readHookRunnerConfig(env: Readonly<Record<string, string | undefined>>): HookRunnerConfig {
   const config = readConfig(hookRunnerSettings, env);
+  if (config.onStandbys && !config.historyCopy)
+    throw new ColonnadeError(
+      'misconfigured',
+      'HOOKS_ON_STANDBYS needs HOOKS_HISTORY_COPY=true, because standbys find the leader in that copy',
+    );
   if (config.failover === undefined || config.historyCopy) return config;
   throw new ColonnadeError(
     'misconfigured',

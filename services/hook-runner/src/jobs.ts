@@ -1,4 +1,5 @@
 // hook-runner's background jobs. packages/service-kit/README.md explains the fields.
+
 import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
@@ -7,11 +8,13 @@ import { publishGenerationEnd } from './generation/publish-ends.ts';
 import { RETRY_MS } from './generation/retry-delays.ts';
 import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
 import { type LeadParts, leadOnce } from './lead/lead.ts';
+import { LOOK_EVERY_MS as LEASE_LOOK_MS } from './lead/readers.ts';
 import { checkSubject, hooksOfSubject, planExternalRun, planRun } from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
 import { eventRetryInMs, retryEvents } from './retry-events.ts';
 import type { Runner } from './runner.ts';
+import type { Assistant } from './standbys/assist.ts';
 import type { RunStore } from './store/run-store.ts';
 import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
@@ -33,11 +36,18 @@ export function leadJob(parts: LeadParts): Job {
   };
 }
 
+/** With `HOOKS_ON_STANDBYS`, every process also offers to run hooks for the leader. */
+export function offerJob(assistant: Assistant, telemetry: Telemetry): Job {
+  return { everyMs: LEASE_LOOK_MS, run: assistant.offer, logFailure: telemetry.sharingFailed };
+}
+
 export type LeaderParts = {
   config: HookRunnerConfig;
   bus: Bus;
   store: RunStore;
   runner: Runner;
+  /** Set if standbys run hooks too. Only the first attempt at a service's event uses it. */
+  shared: { runner: Runner; atOnce(): number } | undefined;
   scheduler: Scheduler;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
@@ -56,10 +66,8 @@ export function leaderJobs(parts: LeaderParts) {
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadFailed,
   });
-  const runHooks = (source: EventSource): Job =>
-    consumerJob((taking) =>
-      takeEvents(bus, source, runner, config.concurrency, telemetry, { taking, hooks }),
-    );
+  const runHooks = (source: EventSource, on = { runner, atOnce: () => config.concurrency }): Job =>
+    consumerJob((taking) => takeEvents(bus, source, on.runner, on.atOnce, telemetry, { taking, hooks }));
   return {
     runEstateHooks: runHooks({
       consumer: hooksConsumer,
@@ -69,13 +77,16 @@ export function leaderJobs(parts: LeaderParts) {
       noteGone: (minion) =>
         noteTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
     }),
-    runServiceHooks: runHooks({
-      consumer: serviceHooksConsumer,
-      plan: planExternalRun,
-      hasHooks: () => runner.hasHooks('external-event'),
-      noteFailed: ({ id: run }, { subject, seq, payload }) =>
-        retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
-    }),
+    runServiceHooks: runHooks(
+      {
+        consumer: serviceHooksConsumer,
+        plan: planExternalRun,
+        readFilter: runner.readFilter,
+        noteFailed: ({ id: run }, { subject, seq, payload }) =>
+          retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
+      },
+      parts.shared,
+    ),
     retryEvents: {
       everyMs: 1000,
       run: ({ signal }) =>

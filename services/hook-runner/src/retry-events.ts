@@ -8,12 +8,14 @@ import {
   eventsDeadSubject,
   HEADER_HOOKS_SUCCEEDED,
   hooksRetry,
+  readTraceContext,
   serviceOfSource,
   startCall,
   zDeadLetter,
   zServiceEvent,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
+import { inSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
 import { forEachAtOnce } from './for-each.ts';
@@ -82,7 +84,10 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   const { retries, runner, telemetry } = deps;
   const event = decode(zServiceEvent, one.payload);
   try {
-    const result = await runner.run({ ...planExternalRun(event, one.payload), isRetry: true }, false, signal);
+    const planned = { ...planExternalRun(event, one.payload), isRetry: true };
+    const result = await inSpan(`hooks ${planned.event}`, readTraceContext(event) ?? {}, () =>
+      runner.run(planned, false, signal),
+    );
     if (result.status !== 'error') {
       if (one.isAsked) await publishLetter(one, event, undefined, deps.bus);
       return retries.drop(one.run);

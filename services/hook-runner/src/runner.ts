@@ -1,14 +1,16 @@
 import path from 'node:path';
 import type { Auditor } from '@colonnade/audit';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, eventNameOf } from '@colonnade/contracts';
 import type { HookRunnerConfig } from './config.ts';
 import { policyFolders } from './generation/policy-folders.ts';
 import { placeInventory } from './inventories.ts';
 import type { PlannedRun } from './plan-run.ts';
 import { recordRun } from './record-run.ts';
+import { wantsEvent } from './run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
 import { type RunResult, runHooks } from './run/run-hooks.ts';
+import type { Dispatcher } from './standbys/dispatch.ts';
 import type { RunRecord, RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -31,13 +33,16 @@ export type Runner = {
   run: Run;
   /** Whether an event currently has any hooks. Also true if its folder cannot be listed. */
   hasHooks(event: HookEventName): Promise<boolean>;
+  /** Returns a test of whether any hook wants the service event on a NATS subject. If none can be listed, all pass. */
+  readFilter(): Promise<(subject: string) => boolean>;
   /** Looks up a finished run, however old it is. */
   ended(id: string): RunRecord | undefined;
   /** Resolves once all runs so far have been copied to where other hosts can read them. */
   copied(): Promise<void>;
 };
 
-export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner {
+/** @param dispatcher spreads the hooks over standbys */
+export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatcher?: Dispatcher): Runner {
   const { store, telemetry, auditor, env } = deps;
   return {
     ended: store.ended,
@@ -46,6 +51,13 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
       listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes).then(
         ({ hooks }) => hooks.length > 0,
         () => true,
+      ),
+    readFilter: () =>
+      listHooks(path.join(config.hooksDir, 'external-event'), config.ignoredSuffixes).then(
+        ({ hooks }) =>
+          (subject: string) =>
+            hooks.some(({ stated }) => wantsEvent(stated, eventNameOf(subject))),
+        () => () => true,
       ),
     async run(planned, unknownStops, signal) {
       const { id, event, subject, eventId } = planned;
@@ -64,6 +76,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
           captureBytes: config.outputBytes,
           unknownStops,
           isRetry: planned.isRetry === true,
+          place: dispatcher && ((hook) => dispatcher.place(id, hook)),
         },
         watch,
         store.ledger(recorded),

@@ -19,13 +19,15 @@ import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
 import { type Progress, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
-import { type LeaderParts, leaderJobs, leadJob } from './jobs.ts';
-import type { Lead } from './lead/lead.ts';
+import { type LeaderParts, leaderJobs, leadJob, offerJob } from './jobs.ts';
+import type { Lead, LeadParts } from './lead/lead.ts';
 import { leaseLost } from './lead/lease.ts';
 import { prepareFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
+import { openAssistant } from './standbys/assist.ts';
+import { openDispatcher } from './standbys/dispatch.ts';
 import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
@@ -78,13 +80,20 @@ export async function createHookRunner(
       logger,
     }),
   );
-  const work = ({ store, lost, isHeld }: Lead, standDown: AbortSignal) =>
-    runHooksOf(
-      config,
-      bus,
-      { store, auditor, telemetry, env, readVitals, isHeld },
-      stopWith(stop, lost, standDown),
-    );
+  let isLeading = false;
+  const work: LeadParts['work'] = async ({ store, lost, isHeld }, standDown, term) => {
+    isLeading = true;
+    const leader = { store, auditor, telemetry, env, readVitals, isHeld, term };
+    await runHooksOf(config, bus, leader, stopWith(stop, lost, standDown)).finally(() => {
+      isLeading = false;
+    });
+  };
+  const assisting = new AsyncDisposableStack();
+  if (config.onStandbys) {
+    const mayAssist = () => !isLeading && !stop.taking.aborted && !fitness.standsDown();
+    const assistant = openAssistant({ config, bus, telemetry, env, mayAssist, stopHooks: stop.hooks });
+    assisting.adopt(startJob(offerJob(assisting.use(assistant), telemetry)), (job) => job.stop());
+  }
   const readStandbyVitals = () => readVitals('standby', canLead);
   const noteCanLead = (can: boolean): void => {
     canLead = can;
@@ -95,7 +104,7 @@ export async function createHookRunner(
   started.defer(async () => {
     taking.abort();
     const late = setTimeout(() => hooks.abort(), LAST_HOOKS_MS);
-    await leading.stop();
+    await Promise.all([leading.stop(), assisting.disposeAsync()]);
     clearTimeout(late);
   });
   health.addCheck('nats', () => bus.ping());
@@ -108,7 +117,7 @@ export async function createHookRunner(
   };
 }
 
-type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals };
+type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals; term: string | undefined };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
 /**
@@ -124,6 +133,14 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
   const { store, telemetry } = deps;
   const { generations, retries } = store;
   const runner = createRunner(config, deps);
+  using dispatcher =
+    config.onStandbys && deps.term !== undefined
+      ? openDispatcher({ config, bus, telemetry }, deps.term, stop)
+      : undefined;
+  const shared = dispatcher && {
+    runner: createRunner(config, deps, dispatcher),
+    atOnce: dispatcher.capacity,
+  };
   const running = new Set<Progress>();
   const scheduler = createScheduler(config, { bus, store: generations, runner, telemetry, running });
   const noteTouched: LeaderParts['noteTouched'] = (touched, how = {}) => {
@@ -132,7 +149,17 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
     jobs.generate.wake();
   };
   await using jobs = startJobs(
-    leaderJobs({ config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: stop.hooks }),
+    leaderJobs({
+      config,
+      bus,
+      store,
+      runner,
+      shared,
+      scheduler,
+      telemetry,
+      noteTouched,
+      stopHooks: stop.hooks,
+    }),
     telemetry,
   );
   // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Bus, Delivery, Verdict } from '@colonnade/bus';
+import type { Bus, Delivery, MessageTask, Verdict } from '@colonnade/bus';
 import {
   cloudEventType,
   type EventType,
@@ -30,10 +30,23 @@ function deliveryOf([type, data]: Sent, i: number): Delivery {
 }
 type Sent = readonly [EventType, object];
 
+async function verdictOf({ ordered, finish }: MessageTask): Promise<Verdict> {
+  try {
+    await ordered?.run();
+    await finish?.();
+    return { kind: 'done' };
+  } catch (error) {
+    return { kind: 'retry', error };
+  }
+}
+
 /** A fake bus that delivers one batch and records the verdicts. */
 function busWith(sent: readonly Sent[]) {
   let answer: Promise<readonly Verdict[]> | undefined;
-  const bus: Pick<Bus, 'consume'> = {
+  const bus: Pick<Bus, 'consume' | 'consumeWindow'> = {
+    async consumeWindow(_, { plan }) {
+      answer = plan(sent.map(deliveryOf)).then((tasks) => Array.fromAsync(tasks, verdictOf));
+    },
     async consume(_, { handle }) {
       answer = handle(sent.map(deliveryOf), undefined as never) as Promise<readonly Verdict[]>;
     },
@@ -52,6 +65,7 @@ function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void
   const runner: Runner = {
     ended: () => undefined,
     copied: async () => {},
+    readFilter: () => assert.fail(),
     hasHooks: async () => true,
     async run() {
       await release.promise;
@@ -59,7 +73,7 @@ function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void
     },
   };
   const source = { consumer: hooksConsumer, plan: planRun, noteGone };
-  void takeEvents(bus, source, runner, 2, telemetry, { taking: never, hooks: never });
+  void takeEvents(bus, source, runner, () => 2, telemetry, { taking: never, hooks: never });
   return async () => {
     release.resolve();
     return await kinds();
@@ -99,26 +113,34 @@ test('a minion is marked as gone once its deletion hooks finish, or when it move
 });
 
 test('events without hooks list their folder once and run nothing, but still mark a deleted minion as gone', async () => {
-  // This event has no data, so parsing it would turn it into a poison message.
+  // This event has no data, so parsing it would report it as unreadable.
   const pillar: Sent = ['pillar.updated', undefined as never];
   const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];
   const runner: Runner = {
     ended: () => undefined,
+    readFilter: () => assert.fail(),
     hasHooks: async (event) => listed.push(event) === 0,
     copied: () => assert.fail(),
     run: () => assert.fail(),
   };
   const noteGone = (one: MinionName) => gone.push(one);
   const source = { consumer: hooksConsumer, plan: planRun, hooksOf: hooksOfSubject, noteGone };
-  await takeEvents(bus, source, runner, 2, telemetry, { taking: never, hooks: never });
+  await takeEvents(
+    bus,
+    source,
+    runner,
+    () => 2,
+    { ...telemetry, unreadable: () => assert.fail() },
+    { taking: never, hooks: never },
+  );
   assert.deepEqual(await kinds(), ['done', 'done', 'done']);
   assert.deepEqual([listed, gone], [['pillar-changed', 'node-post-deletion'], [east('gone')]]);
 });
 
 test('an invalid deletion event marks no minion as gone', async () => {
   const end = takeBatch([['minion.deleted', { id: 7 }]], () => assert.fail());
-  assert.deepEqual(await end(), ['poison']);
+  assert.deepEqual(await end(), ['done']);
 });
 
 test('retries a deletion if the minion cannot be marked as gone', async () => {

@@ -1,4 +1,4 @@
-import { type Bus, type Delivery, DONE, type Verdict } from '@colonnade/bus';
+import { type Bus, type Delivery, DONE, type MessageTask, type Verdict } from '@colonnade/bus';
 import {
   type CloudEvent,
   type ConsumerDefinition,
@@ -8,7 +8,6 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { forEachAtOnce } from './for-each.ts';
 import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';
@@ -23,8 +22,8 @@ export type EventSource = {
   plan: (event: CloudEvent, payload: Uint8Array) => PlannedRun | undefined;
   /** @throws ColonnadeError if this kind of event is not allowed on the subject */
   check?: (event: CloudEvent, subject: string) => void;
-  /** While this returns false, events are acknowledged in large batches without being parsed. */
-  hasHooks?: () => Promise<boolean>;
+  /** See `Runner`. Events that fail the test are acknowledged without being parsed. */
+  readFilter?: Runner['readFilter'];
   /**
    * Returns the hook folder for a subject, if the subject alone determines it. If that folder has no hooks, the message
    * is acknowledged without being parsed.
@@ -36,7 +35,7 @@ export type EventSource = {
   noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
-type Task = { index: number; planned: PlannedRun; delivery: Delivery };
+type Parts = { from: EventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
 
 type ParsedDelivery = {
   delivery: Delivery;
@@ -46,7 +45,6 @@ type ParsedDelivery = {
   fault: unknown;
 };
 
-const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
 const IDLE_SPACING_MS = 50;
 /** The delay after a batch of at least `FLOOD` events that have no hooks. */
@@ -55,52 +53,26 @@ const FLOOD = 8;
 
 /**
  * Consumes events and runs their hooks until `stop.taking` is aborted. Events with the same subject run in order, and
- * up to `concurrency` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
+ * up to `atOnce()` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
  * After a batch without hooks, the next pull waits briefly so that events can accumulate.
  */
 export function takeEvents(
-  bus: Pick<Bus, 'consume'>,
+  bus: Pick<Bus, 'consumeWindow'>,
   from: EventSource,
   runner: Runner,
-  concurrency: number,
+  atOnce: () => number,
   telemetry: Telemetry,
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
-  let [isIdle, lastCount] = [false, 0];
-  const idleSpacingMs = () => (lastCount >= FLOOD ? FLOOD_SPACING_MS : IDLE_SPACING_MS);
-  return bus.consume(
-    from.consumer,
-    {
-      pull: () => ({
-        maxMessages: isIdle ? from.consumer.maxAckPending : 2 * concurrency,
-        maxBytes: 2 * concurrency * LIMITS.natsPayloadBytes,
-        waitMs: WAIT_MS,
-        fillMs: 0,
-        spacingMs: isIdle ? idleSpacingMs() : 0,
-      }),
-      confirm: false,
-      handle: async (batch) => {
-        lastCount = batch.length;
-        if ((await from.hasHooks?.()) === false) {
-          isIdle = true;
-          telemetry.taken('no hooks', batch.length);
-          return batch.map(() => DONE);
-        }
-        const verdicts = batch.map((): Verdict => DONE);
-        const { taken, queues } = await planBatch(batch, verdicts, from, runner, telemetry);
-        isIdle = queues.length === 0;
-        await forEachAtOnce(queues, concurrency, (queue) =>
-          runQueue(queue, verdicts, from, runner, telemetry, stop.hooks),
-        );
-        if (!isIdle) await runner.copied();
-        return verdicts.map((verdict, index) =>
-          verdict.kind === 'done' ? (noteGone(taken.get(index)?.event, from) ?? verdict) : verdict,
-        );
-      },
-      onFailure: telemetry.failed,
-    },
-    stop.taking,
-  );
+  let spacingMs = 0;
+  const plan = async (batch: readonly Delivery[]): Promise<MessageTask[]> => {
+    const tasks = await planBatch(batch, { from, runner, telemetry, signal: stop.hooks });
+    if (tasks.some(({ ordered }) => ordered !== undefined)) spacingMs = 0;
+    else spacingMs = batch.length >= FLOOD ? FLOOD_SPACING_MS : IDLE_SPACING_MS;
+    return tasks;
+  };
+  const options = { plan, atOnce, spacingMs: () => spacingMs, onFailure: telemetry.failed };
+  return bus.consumeWindow(from.consumer, options, stop.taking);
 }
 
 /** Parses and checks a message without throwing. */
@@ -115,108 +87,75 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): ParsedDe
   }
 }
 
-/**
- * Plans the runs for a batch, listing each hook folder only once.
- * @returns the messages that had to be parsed, and those with hooks to run, grouped into one queue per subject
- */
-async function planBatch(
-  batch: readonly Delivery[],
-  verdicts: Verdict[],
-  from: EventSource,
-  runner: Runner,
-  telemetry: Telemetry,
-): Promise<{ taken: Map<number, ParsedDelivery>; queues: Task[][] }> {
+/** Plans a task for each message, listing each hook folder only once. */
+async function planBatch(batch: readonly Delivery[], parts: Parts): Promise<MessageTask[]> {
+  const { from, runner, telemetry } = parts;
+  const isWanted = await from.readFilter?.();
   const hasHooks = new Map<HookEventName, boolean>();
   const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
+    if (isWanted !== undefined) return false;
     if (!hasHooks.has(event)) hasHooks.set(event, await runner.hasHooks(event));
     if (hasHooks.get(event)) return false;
     telemetry.hadNoHooks(event);
     telemetry.taken('no hooks');
     return true;
   };
-  const taken = new Map<number, ParsedDelivery>();
-  const bySubject = new Map<string, Task[]>();
-  for (const [index, delivery] of batch.entries()) {
+  const planTask = async (delivery: Delivery): Promise<MessageTask> => {
+    if (isWanted?.(delivery.subject) === false) {
+      telemetry.taken('no hooks');
+      return {};
+    }
     const only = from.hooksOf?.(delivery.subject);
-    if (only !== undefined && (await passesWithoutHooks(only))) continue;
-    const one = readDelivery(delivery, from.check);
-    taken.set(index, one);
-    const planned = plan(one, from, telemetry, (verdict) => {
-      verdicts[index] = verdict;
-    });
-    if (planned === undefined) continue;
+    if (only !== undefined && (await passesWithoutHooks(only))) return {};
+    const { event, planned } = planDelivery(delivery, parts) ?? {};
+    if (event === undefined) return {};
     // A rejected inventory is written to a file even if there are no hooks.
-    if (planned.inventory === undefined && (await passesWithoutHooks(planned.event))) continue;
-    const queue = bySubject.get(planned.subject) ?? [];
-    bySubject.set(planned.subject, [...queue, { index, planned, delivery }]);
-  }
-  return { taken, queues: [...bySubject.values()] };
+    if (
+      planned === undefined ||
+      (planned.inventory === undefined && (await passesWithoutHooks(planned.event)))
+    )
+      return { finish: async () => noteGone(event, from) };
+    return {
+      ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, parts) },
+      finish: () => runner.copied().then(() => noteGone(event, from)),
+    };
+  };
+  return await Array.fromAsync(batch, planTask);
 }
 
 /**
  * Marks a minion as gone, so that the next generation removes its folder. Deletion hooks need that folder, so they must
  * run first.
- * @returns a retry verdict if this could not be recorded
  */
-function noteGone(event: CloudEvent | undefined, { noteGone: note }: EventSource): Verdict | undefined {
-  const gone = event === undefined ? undefined : goneBy(event);
-  if (gone === undefined || note === undefined) return undefined;
-  try {
-    note({ master: gone.master, id: gone.id });
-    return undefined;
-  } catch (error) {
-    return { kind: 'retry', error };
-  }
+function noteGone(event: CloudEvent, from: EventSource): void {
+  const gone = goneBy(event);
+  if (gone !== undefined) from.noteGone?.({ master: gone.master, id: gone.id });
 }
 
 /** Retrying cannot fix an unreadable event, so it is skipped and an error is logged. */
-function plan(
-  { delivery, event, fault }: ParsedDelivery,
-  from: EventSource,
-  telemetry: Telemetry,
-  answer: (verdict: Verdict) => void,
-): PlannedRun | undefined {
+function planDelivery(
+  delivery: Delivery,
+  { from, telemetry }: Parts,
+): { event: CloudEvent; planned: PlannedRun | undefined } | undefined {
+  const { event, fault } = readDelivery(delivery, from.check);
   try {
     if (event === undefined || fault !== undefined) throw fault;
-    return from.plan(event, delivery.payload);
+    return { event, planned: from.plan(event, delivery.payload) };
   } catch (error) {
-    answer({ kind: 'poison', publishDeadLetter: async () => telemetry.unreadable(delivery.seq, error) });
+    telemetry.unreadable(delivery.seq, error);
     return undefined;
   }
 }
 
-/** Runs one subject's events in order. If one has to be retried, the rest are postponed too. */
-async function runQueue(
-  queue: readonly Task[],
-  verdicts: Verdict[],
-  { noteFailed }: EventSource,
-  runner: Runner,
-  telemetry: Telemetry,
-  signal: AbortSignal,
-): Promise<void> {
-  let failed = false;
-  for (const { index, planned, delivery } of queue) {
-    if (failed || signal.aborted) {
-      verdicts[index] = LATER;
-      continue;
-    }
-    try {
-      const known = runner.ended(planned.id);
-      const result =
-        known ??
-        (await inSpan(
-          `hooks ${planned.event}`,
-          { kind: 'consumer', traceparent: undefined, ...delivery.trace },
-          () => runner.run(planned, false, signal),
-        ));
-      if (result.status === 'error') noteFailed?.(planned, delivery);
-      if (known !== undefined) telemetry.taken('known');
-      else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
-    } catch (error) {
-      failed = true;
-      verdicts[index] = { kind: 'retry', error };
-    }
-  }
+async function runEvent(planned: PlannedRun, delivery: Delivery, parts: Parts): Promise<void> {
+  const { from, runner, telemetry, signal } = parts;
+  const known = runner.ended(planned.id);
+  const span = { kind: 'consumer', traceparent: undefined, ...delivery.trace } as const;
+  const result =
+    known ?? (await inSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
+  if (result.status === 'error') from.noteFailed?.(planned, delivery);
+  if (known !== undefined) telemetry.taken('known');
+  else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
 }
 
 /**

@@ -24,6 +24,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics, generationLeve
       generationLevel === undefined ? logger : logger.child({}, { level: generationLevel }),
       metrics,
     ),
+    ...standbyEvents(logger),
     ...serviceEvents(logger, metrics),
   };
 }
@@ -60,7 +61,7 @@ function hookEvents(logger: Logger, metrics: Metrics) {
           for (const { name, why } of ignored)
             logger.debug({ ...about(name), why }, 'ignoring a file that is not a hook');
         },
-        onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook has an invalid timeout'),
+        onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook has an invalid header'),
         onUnsafe: (hook, why) => logger.warn({ ...about(hook), why }, 'hook is unsafe'),
         onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook output'),
         onSlow(hook, warnMs) {
@@ -185,6 +186,28 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     },
     generationsFailed: (error: unknown) =>
       general.error({ err: error }, 'Cannot run generations; trying again'),
+  };
+}
+
+function standbyEvents(logger: Logger) {
+  const lines = createRateLimiter({ burst: 1, perMinute: 1 });
+  const warn = (fields: object, message: string): void => {
+    if (lines.take(message).allowed) logger.warn(fields, message);
+  };
+  return {
+    standbyOffers: (standby: string, slots: number) =>
+      logger.info({ standby, slots }, 'a standby offers to run hooks'),
+    hookDiffers: (hook: string) =>
+      warn(
+        { hook },
+        "a hook is missing here or differs from the leader's: install the same file to run it here",
+      ),
+    sharingRefused: () =>
+      warn(
+        {},
+        "NATS does not permit HOOKS_ON_STANDBYS, so only the leader runs hooks: load this release's NATS configuration",
+      ),
+    sharingFailed: (err: unknown) => warn({ err }, 'cannot share hooks between runners'),
   };
 }
 

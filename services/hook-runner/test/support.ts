@@ -91,9 +91,14 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       return event;
     },
     /** Publishes an event the way pillar-api does for an outside service. */
-    async publishOfService(service: string, type: string, data: object): Promise<CloudEvent> {
+    async publishOfService(
+      service: string,
+      type: string,
+      data: object,
+      subject = `/orders/${tick + 1}`,
+    ): Promise<CloudEvent> {
       tick += 1;
-      const about = { id: `o-${tick}`, type, subject: `/orders/${tick}`, time: '2026-01-31T12:00:00.000Z' };
+      const about = { id: `o-${tick}`, type, subject, time: '2026-01-31T12:00:00.000Z' };
       const event = buildServiceEvent({ service, enrolment: 'e' }, { ...about, data: fromPlain(data) });
       const payload = encode(zCloudEvent, event);
       const message = { subject: serviceEventSubject(service, type), msgId: eventMsgId(event), payload };

@@ -28,6 +28,7 @@ import { VITALS_SUBJECT } from '../health/vitals.ts';
 import {
   HOOK_HISTORY_PREFIX,
   HOOK_HISTORY_STREAM,
+  hookRunnerSubject,
   hooksGenerate,
   hooksRetry,
   hooksRun,
@@ -221,6 +222,7 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     EVENTS_DEAD_SUBJECTS,
     ...GENERATION_EVENT_TYPES.map(eventSubject),
     ...[`${HOOK_HISTORY_PREFIX}.>`, infoOf(HOOK_HISTORY_STREAM), readEntries(HOOK_HISTORY_STREAM)],
+    hookRunnerSubject('*'),
   ],
   // `verify` depends on reading the anchors, which contain hashes but no records.
   operator: [
@@ -263,6 +265,7 @@ export function busRights(user: BusUser): BusRights {
     subscribe: [
       `${inboxPrefix(user)}.>`,
       ...answers,
+      ...(user === 'hook-runner' ? [hookRunnerSubject('*')] : []),
       ...(isService ? ['$SRV.>', peerSubject('*', '*')] : []),
     ],
   };

@@ -90,3 +90,8 @@ export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
  * earlier releases skip it.
  */
 export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;
+
+/** The subject on which one hook-runner hears from the others, if standbys run hooks. */
+export function hookRunnerSubject(address: string): string {
+  return subjectOf('hooks', `runner.${address}`);
+}

@@ -48,7 +48,8 @@ export type LeadParts = {
   noteCanLead(canLead: boolean): void;
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
-  work(lead: Lead, standDown: AbortSignal): Promise<void>;
+  /** @param term undefined for a leader without a lease */
+  work(lead: Lead, standDown: AbortSignal, term: string | undefined): Promise<void>;
 };
 
 /**
@@ -95,7 +96,7 @@ export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise
   telemetry.leads(lockFile);
   using _shown = { [Symbol.dispose]: telemetry.leadEnded };
   using _told = addAbortListener(lead.lost, () => telemetry.leadLost(lockFile, lease?.lost.aborted === true));
-  await parts.work(lead, change);
+  await parts.work(lead, change, lease?.term);
   if (change.aborted) copy?.handOver();
 }
 

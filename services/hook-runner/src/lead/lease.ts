@@ -14,7 +14,7 @@ const RENEW_MS = 2000;
  * The leader steps down this long after sending its last confirmed renewal. That is long enough to ride out a NATS
  * election.
  */
-const HOLD_MS = 15_000;
+export const HOLD_MS = 15_000;
 /** How long a leader's hooks have to exit after it loses the lease. */
 export const LAST_GRACE_MS = 3000;
 /** Another runner takes over when it has seen no renewal for this long. */
@@ -55,6 +55,7 @@ export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
  * them.
  */
 export type HeldLease = Disposable & {
+  term: string;
   /** The stream sequence of the claim. Everything that earlier leaders stored comes before it. */
   claimSeq: number;
   /** Aborted once another runner may be about to take over. */
@@ -124,6 +125,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
       await explainRefusal();
   };
   return {
+    term: claim.term,
     claimSeq,
     lost: lost.signal,
     isHeld,

@@ -2,8 +2,9 @@ import { constants, type Stats } from 'node:fs';
 import { access, lstat, open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { readStatedEvents, type StatedEvents } from './event-filter.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './hook-events.ts';
-import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts } from './timeouts.ts';
+import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts, splitHead } from './timeouts.ts';
 
 /**
  * Suffixes of files that editors, package managers and people leave next to hooks. This is Rudder's list, plus the
@@ -38,7 +39,7 @@ export function isRefreshHook(name: string): boolean {
 export type Hook = {
   name: string;
   file: string;
-  stated: StatedTimeouts;
+  stated: StatedTimeouts & StatedEvents;
   /** Why the hook cannot be run. Such a hook counts as failed rather than missing. */
   fault: string | undefined;
   /** Set if other users could tamper with the hook. The hook still runs. */
@@ -99,7 +100,7 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
   return {
     name,
     file: path.join(folder, name),
-    stated: await readHead(where),
+    stated: await readHead(where, folder),
     unsafe: whyUnsafe('the file', facts) ?? whyUnsafe('its folder', await stat(folder).catch(() => facts)),
     // Node.js only accepts program names as strings.
     fault: exact ? undefined : 'could not be started: its name is not UTF-8',
@@ -122,12 +123,15 @@ function whyUnsafe(what: string, { mode, uid }: Stats): string | undefined {
   return undefined;
 }
 
-/** A hook that is executable but not readable gets the default timeouts. */
-async function readHead(file: Buffer): Promise<StatedTimeouts> {
+/** A hook that is executable but not readable gets the default timeouts, and every event. */
+async function readHead(file: Buffer, folder: string): Promise<Hook['stated']> {
   try {
     await using handle = await open(file, 'r');
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
-    return readStatedTimeouts(buffer.subarray(0, bytesRead));
+    const head = buffer.subarray(0, bytesRead);
+    const timeouts = readStatedTimeouts(head);
+    const events = readStatedEvents(splitHead(head), path.basename(folder));
+    return { ...timeouts, ...events, faults: [...timeouts.faults, ...events.faults] };
   } catch {
     return { faults: ['its timeouts cannot be read'] };
   }

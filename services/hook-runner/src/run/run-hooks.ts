@@ -1,6 +1,7 @@
 import { type ColonnadeError, type HookStatus, toColonnadeError } from '@colonnade/contracts';
 import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
 import { buildEnvironment } from './environment.ts';
+import { selectHooks } from './event-filter.ts';
 import { type Hook, type Ignored, isRefreshHook, listHooks } from './list-hooks.ts';
 import { type HookEnd, runHook } from './run-hook.ts';
 import type { Timeouts } from './timeouts.ts';
@@ -37,6 +38,12 @@ export type RunWatch = {
   onEnd(result: HookResult): void;
 };
 
+/** A reserved place for one hook. Disposing of it frees the place. */
+export type HookPlace = Disposable & {
+  /** Set if the place is on a standby. Returns undefined if the hook certainly did not start there. */
+  runElsewhere?(variables: Record<string, string>): Promise<HookEnd | undefined>;
+};
+
 export type RunOptions = {
   folder: string;
   /** The timeouts for hooks that do not set their own. */
@@ -52,6 +59,8 @@ export type RunOptions = {
   unknownStops: boolean;
   /** Whether to rerun hooks that failed in an earlier attempt. */
   isRetry: boolean;
+  /** Chooses where each hook runs. Without it, they all run here. */
+  place?: ((hook: Hook) => Promise<HookPlace>) | undefined;
 };
 
 /** Describes a failed run by naming the hook and how it exited, without its output. */
@@ -101,7 +110,8 @@ export async function runHooks(
 ): Promise<RunResult> {
   const results: HookResult[] = [];
   try {
-    const { hooks, ignored } = await listHooks(options.folder, options.ignoredSuffixes);
+    const { hooks: all, ignored } = await listHooks(options.folder, options.ignoredSuffixes);
+    const hooks = selectHooks(all, options.parameters);
     watch.onIgnored(ignored);
     if (hooks.length === 0) return { status: 'ok', results, notRun: [], fault: undefined };
     const env = buildEnvironment(options.parameters, options.ownEnv, options.allowedEnv);
@@ -170,22 +180,17 @@ async function run(
   if (fault !== undefined) return notStarted('error', fault);
   for (const one of stated.faults) watch.onHeadFault(name, one);
   if (hook.unsafe !== undefined) watch.onUnsafe(name, hook.unsafe);
-  const timeouts = {
-    warnMs: stated.warnMs ?? options.timeouts.warnMs,
-    killMs: stated.killMs ?? options.timeouts.killMs,
-  };
+  const timeouts = timeoutsOf(hook, options.timeouts);
   const { folder, graceMs, captureBytes } = options;
+  using place = await options.place?.(hook);
   await ledger.begun(name);
-  const { traceparent: TRACEPARENT, tracestate: TRACESTATE } = currentTrace() ?? {};
-  return runHook(
-    {
-      file,
-      folder,
-      env: { ...env, ...(TRACEPARENT && { TRACEPARENT }), ...(TRACESTATE && { TRACESTATE }) },
-      timeouts,
-      graceMs,
-      captureBytes,
-    },
+  if (place?.runElsewhere !== undefined) {
+    using _slow = setTimeout(() => watch.onSlow(name, timeouts.warnMs), timeouts.warnMs);
+    const end = await place.runElsewhere({ ...options.parameters, ...traceVariables() });
+    if (end !== undefined) return end;
+  }
+  return await runHook(
+    { file, folder, env: { ...env, ...traceVariables() }, timeouts, graceMs, captureBytes },
     {
       onStart: (pid) => ledger.started(name, pid),
       onLine: (stream, line) => watch.onLine(name, stream, line),
@@ -195,11 +200,21 @@ async function run(
   );
 }
 
+export function timeoutsOf({ stated }: Hook, defaults: Timeouts): Timeouts {
+  return { warnMs: stated.warnMs ?? defaults.warnMs, killMs: stated.killMs ?? defaults.killMs };
+}
+
+function traceVariables(): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(currentTrace() ?? {}).map(([name, value]) => [name.toUpperCase(), value]),
+  );
+}
+
 function unknownOutcome(): HookEnd {
   return notStarted('unknown', 'hook-runner stopped while the hook was running; it was not run again');
 }
 
-function notStarted(status: HookStatus, reason: string): HookEnd {
+export function notStarted(status: HookStatus, reason: string): HookEnd {
   const nothing = { code: undefined, signal: undefined, durationMs: 0, slow: false };
   return { status, reason, ...nothing, stdout: '', stderr: '', droppedBytes: 0 };
 }

@@ -34,6 +34,7 @@ export type Timeouts = { warnMs: number; killMs: number };
 /** The timeouts set in a hook's header. An invalid directive is ignored and reported in `faults`. */
 export type StatedTimeouts = Partial<Timeouts> & { faults: readonly string[] };
 
+const LINE_END = /\r\n|\n|\r/u;
 /** Directives must appear in the first 1000 characters. */
 const HEAD_CHARACTERS = 1000;
 /** A UTF-8 character takes at most four bytes. The extra byte shows whether the file continues. */
@@ -45,10 +46,7 @@ export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
  * wins. A line that extends past the limit is ignored.
  */
 export function readStatedTimeouts(head: Uint8Array): StatedTimeouts {
-  const text = new TextDecoder().decode(head);
-  const characters = [...text].slice(0, HEAD_CHARACTERS).join('');
-  const lines = characters.split(/\r\n|\n|\r/u);
-  if (characters.length < text.length && !/^[\r\n]/u.test(text.slice(characters.length))) lines.pop();
+  const { lines } = splitHead(head);
   const faults: string[] = [];
   const warnMs = findDirective('HOOK_WARN_TIMEOUT', lines, faults);
   const killMs = findDirective('HOOK_KILL_TIMEOUT', lines, faults);
@@ -57,6 +55,15 @@ export function readStatedTimeouts(head: Uint8Array): StatedTimeouts {
     ...(killMs === undefined ? {} : { killMs }),
     faults,
   };
+}
+
+/** Splits the start of a hook into the whole lines that can hold directives, and those that end past the limit. */
+export function splitHead(head: Uint8Array): { lines: string[]; laterLines: string[] } {
+  const text = new TextDecoder().decode(head);
+  const characters = [...text].slice(0, HEAD_CHARACTERS).join('');
+  const lines = characters.split(LINE_END);
+  if (characters.length < text.length && !/^[\r\n]/u.test(text.slice(characters.length))) lines.pop();
+  return { lines, laterLines: text.split(LINE_END).slice(lines.length) };
 }
 
 function findDirective(name: string, lines: readonly string[], faults: string[]): number | undefined {

@@ -7,6 +7,7 @@ import { infoFiles } from '../generation/info-files.ts';
 import { policyFolders } from '../generation/policy-folders.ts';
 import { refreshFolder } from '../refresh-queue.ts';
 import { buildEnvironment } from '../run/environment.ts';
+import { selectHooks } from '../run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
 import type { Runner } from '../runner.ts';
@@ -41,7 +42,7 @@ export async function tryHooks(
   const answer = { event, folder, environment };
   if (dry_run) {
     const { hooks } = await listHooks(folder, config.ignoredSuffixes);
-    const not_run = hooks.map((hook) => hook.name);
+    const not_run = selectHooks(hooks, parameters).map((hook) => hook.name);
     return { ...answer, run: null, status: null, results: [], not_run };
   }
   const id = `hand:${deps.nextId()}`;

@@ -1,0 +1,130 @@
+import { type ConsumerDefinition, LIMITS, toColonnadeError } from '@colonnade/contracts';
+import { backoffMs } from '@colonnade/service-kit/backoff';
+import type { Flow } from '@colonnade/service-kit/flow';
+import { pause } from '@colonnade/service-kit/scheduling';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { ACK, BACKOFF, type ConsumeOptions, nakBody, readConsumerInfo } from './consume.ts';
+import { createLanes, type LaneOptions, type Lanes } from './lanes.ts';
+import { type Delivery, openPullReader, type PullReader } from './pull.ts';
+
+/** The steps before a message is acknowledged. Both must be safe to repeat. */
+export type MessageTask = {
+  /** Runs after the lane's earlier messages. A failure is retried in place, so later ones cannot overtake it. */
+  ordered?: { lane: string; run(): Promise<void> };
+  /** Runs last, and holds up no other message. If it fails, the message is redelivered. */
+  finish?(): Promise<void>;
+};
+
+export type WindowOptions = Pick<LaneOptions, 'atOnce'> &
+  Pick<ConsumeOptions, 'onFailure'> & {
+    /** Returns a task for each message, in the same order. */
+    plan(batch: readonly Delivery[]): Promise<readonly MessageTask[]>;
+    /** See `PullOptions`. */
+    spacingMs(): number;
+  };
+
+const PULL = { maxBytes: 8 * LIMITS.natsPayloadBytes, waitMs: 5000, fillMs: 0 };
+const INHERIT_PULL_MS = 250;
+
+/**
+ * Reads a consumer with explicit acknowledgements through a sliding window: each message that is done makes room for
+ * another. On abort, running tasks are finished, and the other messages are returned to the server.
+ */
+export async function consumeWindow(
+  connection: NatsConnection,
+  consumer: ConsumerDefinition,
+  options: WindowOptions,
+  signal: AbortSignal,
+  flow: Flow | undefined,
+): Promise<void> {
+  await using reader = openPullReader(connection, consumer);
+  const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
+    flow?.failed(error, BACKOFF.maxMs, tookMs);
+    options.onFailure(toColonnadeError(error), attempt);
+    return backoffMs(attempt, BACKOFF);
+  };
+  const lanes = createLanes({ atOnce: options.atOnce, onFailure }, signal);
+  const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recovered() });
+  /** Messages stay here until they are planned, so that a failure loses none. */
+  const batch: Delivery[] = [];
+  let [isFirst, failures] = [true, 0];
+  while (!signal.aborted) {
+    try {
+      const maxMessages = await window.untilRoom(consumer.maxAckPending);
+      if (batch.length === 0)
+        batch.push(...(await reader.pull({ ...PULL, maxMessages, spacingMs: options.spacingMs() }, signal)));
+      if (isFirst && batch.length > 0) await inherit(connection, consumer, reader, batch, signal);
+      if (batch.length === 0) continue;
+      const tasks = await options.plan(batch.sort((a, b) => a.seq - b.seq));
+      for (const [index, delivery] of batch.splice(0).entries()) window.add(delivery, tasks[index] ?? {});
+      [isFirst, failures] = [false, 0];
+    } catch (error) {
+      failures += 1;
+      await pause(onFailure(error, failures), signal);
+    }
+  }
+  await window.untilRoom(1);
+}
+
+/**
+ * Adds the messages that a crashed reader held to the first batch. The server redelivers them only after `ackWaitMs`,
+ * so newer messages would otherwise overtake them.
+ */
+async function inherit(
+  connection: NatsConnection,
+  consumer: ConsumerDefinition,
+  reader: PullReader,
+  batch: Delivery[],
+  signal: AbortSignal,
+): Promise<void> {
+  const untilMs = performance.now() + 2 * consumer.ackWaitMs;
+  while (!signal.aborted && performance.now() < untilMs) {
+    const { num_ack_pending: pending } = await readConsumerInfo(connection, consumer);
+    if (pending <= new Set(batch.map(({ seq }) => seq)).size) return;
+    const pull = { ...PULL, maxMessages: consumer.maxAckPending, waitMs: INHERIT_PULL_MS };
+    batch.push(...(await reader.pull(pull, signal)));
+  }
+}
+
+/** Holds each message until its task has ended, and then answers the server. */
+function createWindow(
+  reader: PullReader,
+  lanes: Lanes,
+  { onFailure, onDone }: { onFailure(error: unknown, attempt: number): number; onDone(): void },
+) {
+  const open = new Set<string>();
+  let noteRoom = (): void => {};
+  const handle = async (delivery: Delivery, { ordered, finish }: MessageTask): Promise<void> => {
+    if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run))) return;
+    try {
+      await finish?.();
+      reader.answer([delivery], ACK);
+      onDone();
+    } catch (error) {
+      reader.answer([delivery], nakBody(onFailure(error, delivery.tries)));
+    }
+  };
+  return {
+    add(delivery: Delivery, task: MessageTask): void {
+      // After a stall, the server redelivers messages that are still here. A recreated stream reuses their numbers.
+      const key = `${delivery.seq} ${delivery.storedAtNs}`;
+      if (open.has(key)) return void reader.release([delivery]);
+      open.add(key);
+      void handle(delivery, task)
+        .catch((error: unknown) => onFailure(error, delivery.tries))
+        .finally(() => {
+          open.delete(key);
+          noteRoom();
+        });
+    },
+    /** Waits until fewer than `size` messages are open, and returns the difference. */
+    async untilRoom(size: number): Promise<number> {
+      while (open.size >= size) {
+        const room = Promise.withResolvers<void>();
+        noteRoom = room.resolve;
+        await room.promise;
+      }
+      return size - open.size;
+    },
+  };
+}

@@ -1,0 +1,61 @@
+import { pause } from '@colonnade/service-kit/scheduling';
+
+export type LaneOptions = {
+  /** Returns how many lanes may be running now. */
+  atOnce(): number;
+  /** Reports a failed attempt, and returns the milliseconds until the next one. */
+  onFailure(error: unknown, attempt: number, tookMs: number): number;
+};
+
+export type Lanes = {
+  /**
+   * Runs work after all earlier work in its lane, and repeats it until it succeeds.
+   * @returns false if the lanes were stopped first
+   */
+  run(lane: string, work: () => Promise<void>): Promise<boolean>;
+};
+
+type Entry = { lane: string; work(): Promise<void>; attempt: number; settle(hasRun: boolean): void };
+
+/** Runs lanes side by side, oldest work first. A lane that waits for a retry leaves its slot to the others. */
+export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSignal): Lanes {
+  const entries = new Set<Entry>();
+  const busy = new Set<string>();
+  let running = 0;
+
+  const remove = (entry: Entry, hasRun: boolean): void => {
+    entries.delete(entry);
+    entry.settle(hasRun);
+  };
+  const attempt = async (entry: Entry): Promise<void> => {
+    const beganMs = performance.now();
+    busy.add(entry.lane);
+    running += 1;
+    const failure = await entry.work().catch((error: unknown) => ({ error }));
+    running -= 1;
+    if (!failure) remove(entry, true);
+    else if (!signal.aborted) {
+      entry.attempt += 1;
+      advance();
+      await pause(onFailure(failure.error, entry.attempt, performance.now() - beganMs), signal);
+    }
+    busy.delete(entry.lane);
+    advance();
+  };
+  const advance = (): void => {
+    const limit = atOnce();
+    for (const entry of entries) {
+      if (busy.has(entry.lane)) continue;
+      if (signal.aborted) remove(entry, false);
+      else if (running < limit) void attempt(entry);
+      else return;
+    }
+  };
+  return {
+    run: (lane, work) =>
+      new Promise((settle) => {
+        entries.add({ lane, work, attempt: 0, settle });
+        advance();
+      }),
+  };
+}

@@ -1,0 +1,115 @@
+import path from 'node:path';
+import type { HookRunnerConfig } from '../config.ts';
+import { HOLD_MS, LAST_GRACE_MS } from '../lead/lease.ts';
+import { buildEnvironment } from '../run/environment.ts';
+import { HOOK_EVENTS } from '../run/hook-events.ts';
+import type { Hook } from '../run/list-hooks.ts';
+import { type HookEnd, runHook } from '../run/run-hook.ts';
+import { notStarted, timeoutsOf } from '../run/run-hooks.ts';
+import type { Telemetry } from '../telemetry.ts';
+import type { Message } from './messages.ts';
+
+export const SHARED_EVENT = 'external-event';
+/** A message can set no other variable, such as PATH. */
+const VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters), 'TRACEPARENT', 'TRACESTATE'];
+/** The history shows only the end of a hook's output. The whole of it is in the standby's log. */
+const REPORTED_CHARACTERS = 8192;
+
+export type AssignedParts = {
+  config: Pick<HookRunnerConfig, 'allowedEnv' | 'graceMs' | 'outputBytes'>;
+  telemetry: Telemetry;
+  env: Readonly<Record<string, string | undefined>>;
+};
+
+/** A standby's side of one hook that the leader has reserved. */
+export type AssignedHook = {
+  receive(message: Message): void;
+  /** Terminates the hook, or declines it if it has not started. */
+  stop(): void;
+  /** Resolves once the hook is not running, and the leader has released it or gone silent. */
+  closed: Promise<void>;
+  /** Waits for the hook to end, or declines it if it has not started. */
+  finish(): Promise<void>;
+};
+
+export function acceptHook(
+  parts: AssignedParts,
+  { job, run, hook }: { job: string; run: string; hook: Hook },
+  send: (message: Message) => void,
+): AssignedHook {
+  const reservedMs = performance.now();
+  const stopping = new AbortController();
+  const closed = Promise.withResolvers<void>();
+  let state: Message = { kind: 'reserved', job };
+  let running = Promise.resolve();
+  const report = (next: Message): void => {
+    state = next;
+    send(state);
+  };
+  const stop = (): void => {
+    stopping.abort();
+    if (state.kind === 'reserved') report({ kind: 'declined', job });
+  };
+  const close = (): void => {
+    stop();
+    clearTimeout(silence);
+    closed.resolve(running);
+  };
+  const silence = setTimeout(close, HOLD_MS).unref();
+  const start = (variables: Record<string, string>): void => {
+    state = { kind: 'running', job };
+    running = execute(parts, run, hook, variables, stopping.signal)
+      .catch((error: unknown) => {
+        parts.telemetry.sharingFailed(error);
+        return notStarted('error', 'could not be started on a standby');
+      })
+      .then((end) => report({ kind: 'ended', job, end }));
+  };
+  send(state);
+  return {
+    receive(message) {
+      if (message.kind === 'release') return close();
+      silence.refresh();
+      // A frozen standby may read a start after the leader has moved on, and before its own timer fires.
+      const mayStart = state.kind === 'reserved' && performance.now() - reservedMs < HOLD_MS;
+      if (message.kind === 'start' && mayStart) return start(message.variables);
+      // If the leader asks about a hook that is only reserved, its start was lost.
+      if (message.kind === 'stop' || state.kind === 'reserved') return stop();
+      send(state);
+    },
+    stop,
+    closed: closed.promise,
+    finish() {
+      if (state.kind === 'reserved') stop();
+      return running;
+    },
+  };
+}
+
+async function execute(
+  { config, telemetry, env }: AssignedParts,
+  run: string,
+  hook: Hook,
+  variables: Record<string, string>,
+  signal: AbortSignal,
+): Promise<HookEnd> {
+  using watch = telemetry.watchOf(SHARED_EVENT, run);
+  if (hook.unsafe !== undefined) watch.onUnsafe(hook.name, hook.unsafe);
+  const allowed = Object.entries(variables).filter(([name]) => VARIABLES.includes(name));
+  const command = {
+    file: hook.file,
+    folder: path.dirname(hook.file),
+    env: buildEnvironment(Object.fromEntries(allowed), env, config.allowedEnv),
+    timeouts: timeoutsOf(hook, HOOK_EVENTS[SHARED_EVENT].timeouts),
+    // The hook must be gone before a leader that has lost touch starts its subject's next one.
+    graceMs: Math.min(config.graceMs, LAST_GRACE_MS),
+    captureBytes: config.outputBytes,
+  };
+  const end = await runHook(
+    command,
+    { onStart() {}, onSlow() {}, onLine: (stream, line) => watch.onLine(hook.name, stream, line) },
+    signal,
+  );
+  const tailOf = (text: string) => text.slice(-REPORTED_CHARACTERS).toWellFormed();
+  return { ...end, stdout: tailOf(end.stdout), stderr: tailOf(end.stderr) };
+}

@@ -1,0 +1,65 @@
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { HookRunnerConfig } from '../config.ts';
+import type { Hook } from '../run/list-hooks.ts';
+import type { HookPlace } from '../run/run-hooks.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { createDigests } from './digests.ts';
+import { openMailbox } from './messages.ts';
+import { createRemoteHook, type RemoteHook } from './remote-hook.ts';
+import { createSlots, type Slot, type Standby } from './slots.ts';
+
+export type Dispatcher = Disposable & {
+  /** Returns how many hooks all runners together can run at once. */
+  capacity(): number;
+  /**
+   * Reserves a place for a hook, on the leader if no standby accepts it.
+   * @throws ColonnadeError `unavailable` if the leader is stopping
+   */
+  place(run: string, hook: Hook): Promise<HookPlace>;
+};
+
+type Parts = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry: Telemetry };
+
+/** Spreads the leader's `external-event` hooks over itself and the standbys that offer to run them. */
+export function openDispatcher(
+  parts: Parts,
+  term: string,
+  stop: { taking: AbortSignal; hooks: AbortSignal },
+): Dispatcher {
+  const slots = createSlots(parts.config.concurrency, parts.telemetry);
+  const digestOf = createDigests();
+  const remotes = new Map<string, RemoteHook>();
+  const mailbox = openMailbox(parts, term, (from, message) => {
+    if (message.kind === 'offer') slots.noteOffer(from, message);
+    else remotes.get(message.job)?.receive(message);
+  });
+  const openRemote = ({ address, host }: Standby, slot: Slot): HookPlace & Pick<RemoteHook, 'reserve'> => {
+    const remote = createRemoteHook(host, (message) => mailbox.send(address, message));
+    remotes.set(remote.job, remote);
+    return {
+      reserve: remote.reserve,
+      runElsewhere: (variables) => remote.start(variables, stop.hooks),
+      [Symbol.dispose]() {
+        mailbox.send(address, { kind: 'release', job: remote.job });
+        remotes.delete(remote.job);
+        slot[Symbol.dispose]();
+      },
+    };
+  };
+  const place: Dispatcher['place'] = async (run, hook) => {
+    const digest = await digestOf(hook.file);
+    const slot = await slots.take(digest === undefined ? undefined : hook.name);
+    if (stop.taking.aborted) {
+      slot[Symbol.dispose]();
+      throw new ColonnadeError('unavailable', 'hook-runner is stopping');
+    }
+    if (slot.standby === undefined || digest === undefined) return slot;
+    const remote = openRemote(slot.standby, slot);
+    if (await remote.reserve({ run, hook: hook.name, digest })) return remote;
+    slot.standby.declinedMs.set(hook.name, performance.now());
+    remote[Symbol.dispose]();
+    return await place(run, hook);
+  };
+  return { capacity: slots.total, place, [Symbol.dispose]: mailbox[Symbol.dispose] };
+}

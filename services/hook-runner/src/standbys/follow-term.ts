@@ -1,0 +1,26 @@
+import { HOLD_MS, type SeenLease } from '../lead/lease.ts';
+
+export type TermWatch = Disposable & {
+  note(seen: SeenLease | undefined): void;
+  /** Returns the leader's term, unless its lease may have run out. */
+  current(): string | undefined;
+};
+
+/** Follows the lease, and calls `onEnd` when the leader changes or stops renewing it. */
+export function followTerm(onEnd: () => void): TermWatch {
+  let newest: { term: string; seq: number; atMs: number } | undefined;
+  const expiry = setTimeout(onEnd, HOLD_MS);
+  const current = () => (newest && performance.now() - newest.atMs < HOLD_MS ? newest.term : undefined);
+  return {
+    current,
+    note(seen) {
+      if (seen === undefined || seen.seq === newest?.seq) return;
+      // A lower number comes from a lagging server or, if no renewal follows, from a recreated stream.
+      if (seen.seq < (newest?.seq ?? 0) && current() !== undefined) return;
+      if (seen.term !== newest?.term) onEnd();
+      newest = { term: seen.term, seq: seen.seq, atMs: performance.now() };
+      expiry.refresh();
+    },
+    [Symbol.dispose]: () => clearTimeout(expiry),
+  };
+}

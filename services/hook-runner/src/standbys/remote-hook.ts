@@ -1,0 +1,58 @@
+import { randomUUID } from 'node:crypto';
+import { addAbortListener } from 'node:events';
+import { LAST_GRACE_MS, TAKEOVER_MS } from '../lead/lease.ts';
+import type { HookEnd } from '../run/run-hook.ts';
+import { notStarted } from '../run/run-hooks.ts';
+import type { Message } from './messages.ts';
+
+const RESERVE_MS = 5000;
+const ASK_MS = 1000;
+
+/** The leader's side of one hook on a standby. */
+export type RemoteHook = {
+  job: string;
+  receive(message: Message): void;
+  reserve(hook: { run: string; hook: string; digest: string }): Promise<boolean>;
+  /** @returns undefined if the standby certainly did not start the hook */
+  start(variables: Record<string, string>, signal: AbortSignal): Promise<HookEnd | undefined>;
+};
+
+export function createRemoteHook(host: string, send: (message: Message) => void): RemoteHook {
+  const job = randomUUID();
+  const reserved = Promise.withResolvers<boolean>();
+  const ended = Promise.withResolvers<HookEnd | undefined>();
+  /** Silence is counted in questions, so that a stall of the leader is not blamed on the standby. */
+  let unanswered = 0;
+  const giveUp = (): void =>
+    ended.resolve(
+      notStarted('unknown', `the standby on ${host} stopped responding; the hook was not run again`),
+    );
+  return {
+    job,
+    receive(message) {
+      unanswered = 0;
+      reserved.resolve(message.kind === 'reserved');
+      if (message.kind === 'declined') ended.resolve(undefined);
+      if (message.kind === 'ended') ended.resolve({ code: undefined, signal: undefined, ...message.end });
+    },
+    async reserve(hook) {
+      using _late = setTimeout(() => reserved.resolve(false), RESERVE_MS);
+      send({ kind: 'reserve', job, ...hook });
+      return await reserved.promise;
+    },
+    async start(variables, signal) {
+      send({ kind: 'start', job, variables });
+      using timers = new DisposableStack();
+      using _asking = setInterval(() => {
+        unanswered += 1;
+        if (unanswered * ASK_MS > TAKEOVER_MS) giveUp();
+        else send({ kind: 'ask', job });
+      }, ASK_MS);
+      using _stopping = addAbortListener(signal, () => {
+        send({ kind: 'stop', job });
+        timers.use(setTimeout(giveUp, LAST_GRACE_MS + ASK_MS));
+      });
+      return await ended.promise;
+    },
+  };
+}

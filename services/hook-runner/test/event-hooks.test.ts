@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { rm, writeFile } from 'node:fs/promises';
+import { after, beforeEach, test } from 'node:test';
+import { hooksList, startCall } from '@colonnade/contracts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareRunner } from './support.ts';
+
+const world = await prepareRunner();
+after(() => world[Symbol.asyncDispose]());
+await world.start();
+beforeEach(async () => {
+  await rm(`${world.hooksDir}/external-event`, { recursive: true });
+  await writeFile(`${world.dir}/out`, '');
+});
+const untilLine = (line: string) =>
+  waitFor(line, async () => (await world.out()).includes(line), { limitMs: 30_000 });
+
+test('a hook runs only for the events that it names, unless it names them wrongly', async () => {
+  const tell = 'echo "$(basename $0) $COLONNADE_EVENT_SERVICE:$COLONNADE_EVENT_TYPE" >> $OUT';
+  await world.hook('external-event', 'a', `# HOOK_EVENTS = shop:order.*, *:paid\n${tell}`);
+  await world.hook('external-event', 'b', `# HOOK_EVENTS=shop:last\n${tell}`);
+  for (const type of ['order.placed', 'other', 'paid', 'last'])
+    await world.publishOfService('shop', type, {}, '');
+  await untilLine('b shop:last');
+  assert.deepEqual(await world.out(), ['a shop:order.placed', 'a shop:paid', 'b shop:last']);
+
+  await world.hook('external-event', 'c', `# HOOK_EVENTS=order.placed\n${tell}`);
+  await world.publishOfService('bank', 'other', {});
+  await untilLine('c bank:other');
+  const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
+  assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
+});
+
+test('a slow hook holds up only its own subject', async () => {
+  const hold = `${world.dir}/hold`;
+  await writeFile(hold, '');
+  const wait = `while [ $COLONNADE_EVENT_TYPE = slow ] && [ -e ${hold} ]; do sleep 0.1; done`;
+  await world.hook('external-event', 'a', `${wait}; echo $COLONNADE_EVENT_TYPE >> $OUT`);
+  const quick = Array.from({ length: 20 }, (_, i) => `quick${i}`);
+  for (const type of ['slow', 'behind']) await world.publishOfService('shop', type, {}, '/slow');
+  for (const type of quick) await world.publishOfService('shop', type, {}, '/quick');
+  await untilLine('quick19');
+  await rm(hold);
+  await untilLine('behind');
+  assert.deepEqual(await world.out(), [...quick, 'slow', 'behind']);
+});
