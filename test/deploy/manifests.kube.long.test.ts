@@ -61,7 +61,7 @@ test('kube-apiserver accepts the kustomization with the documented overlay, an u
   await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
   const recovery = [await makeRecoveryKey(operator.at('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
-  const instances = { 'hook-runner': 2, 'pillar-merger': 20 };
+  const instances = { 'hook-runner': 2, 'pillar-merger': 20, events: 2 };
   const manifests = await deploy(
     'colonnade:2',
     { root_key, instances },
@@ -90,7 +90,7 @@ test('kube-apiserver accepts the kustomization with the documented overlay, an u
   });
   await apply(named('ServiceAccount', 'default'));
   const workloads = manifests.filter(({ spec }) => spec?.template ?? spec?.jobTemplate);
-  assert.equal(workloads.length, 11);
+  assert.equal(workloads.length, 12);
   for (const { metadata, spec } of workloads) {
     const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
     assert.deepEqual(
