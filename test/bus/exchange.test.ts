@@ -121,7 +121,7 @@ test('copying a page again after a crash adds only its new events, in order', as
   await inbox.prepare('first');
   const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
   const events = ids.map((id) => ({ id, payload: id }));
-  await inbox.writePosition('a note is not an event');
+  await (await inbox.openPosition()).write('a note is not an event');
   assert.equal(await inbox.readOldestAtMs(), undefined);
   await inbox.put(events.slice(0, 30));
   const oldestAtMs = await inbox.readOldestAtMs();
@@ -147,4 +147,38 @@ test('a plain nak waits for the backoff of its attempt, and a nak with a delay w
   assert.deepEqual(await inbox.take(10, 0), []);
   await again?.ackAck();
   await waitFor('one event to be left', async () => (await inbox.readFill()).events === 1);
+});
+
+test('a position is refused if another process has stored one since it was read', async () => {
+  const inbox = exchange.inboxOf('fenced');
+  await inbox.prepare('first');
+  for (const text of ['the first position', 'a later one']) {
+    const [stale, current] = [await inbox.openPosition(), await inbox.openPosition()];
+    await current.write('on the way');
+    await current.write(text);
+    await assert.rejects(stale.write('stale'), { code: 10071 });
+    assert.equal(await inbox.readPosition(), text);
+  }
+});
+
+test('an event that is on its way when a pull is canceled goes to the next pull', async () => {
+  const inbox = exchange.inboxOf('canceled');
+  await inbox.prepare('first');
+  await inbox.put([{ id: 'one', payload: '{}' }]);
+  const cancel = new AbortController();
+  const taking = inbox.take(10, 30_000, cancel.signal);
+  cancel.abort();
+  assert.deepEqual(await taking, []);
+  assert.equal((await inbox.take(10, 30_000)).length, 1);
+});
+
+test('a listener hears when its own inbox is deleted', async () => {
+  const heard = new Set<string>();
+  const inbox = exchange.inboxOf('watched');
+  await inbox.prepare('first');
+  using _other = exchange.inboxOf('other').watch(() => heard.add('other'));
+  using _own = inbox.watch((news) => heard.add(news));
+  await inbox.delete();
+  await waitFor('the advisory', () => heard.size > 0);
+  assert.deepEqual([...heard], ['reset']);
 });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { Stack } from '@colonnade/embedded';
-import { type ConnectionOptions, connect } from '@nats-io/transport-node';
+import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
+import { type ConnectionOptions, connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { eventually } from './patience.ts';
 
 export type Outside = ReturnType<typeof outsideOf>;
@@ -65,5 +66,17 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
       login: () => login(id, key),
     };
   };
-  return { as, admin, login, register };
+  const withStreams = async <T>(
+    user: 'provisioner' | 'pillar-api',
+    work: (streams: StreamAPI) => Promise<T>,
+  ) => {
+    const authenticator = nkeyAuthenticator(Buffer.from(stack.secrets.busNkeys[user].seed));
+    await using nats = await connect({
+      servers: stack.nats.url,
+      authenticator,
+      inboxPrefix: `_INBOX.${user}`,
+    });
+    return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
+  };
+  return { as, admin, login, register, withStreams };
 }

@@ -3,6 +3,7 @@ export const SETTING_NAMES = {
   'pillar-api': [
     'HTTP_HOST',
     'HTTP_PORT',
+    'API_ROLE',
     'STORE_URL',
     'STORE_USER',
     'STORE_PASSWORD',
@@ -211,6 +212,7 @@ export const SETTING_NAMES = {
     'HOOKS_HISTORY_DAYS',
     'HOOKS_HISTORY_COPY',
     'HOOKS_FAILOVER',
+    'HOOKS_ON_STANDBYS',
     'AUDIT_POLICY_FILE',
     'AUDIT_STRICT_POLICY',
     'NATS_URL',

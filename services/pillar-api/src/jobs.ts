@@ -3,8 +3,7 @@
 import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { untilAborted } from '@colonnade/service-kit';
-import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import type { JobTable } from '@colonnade/service-kit/jobs';
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
@@ -21,14 +20,10 @@ import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { StateEvidence } from './minions/states/evidence.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
-import {
-  createWorkers,
-  type Delivery,
-  type DeliveryParts,
-  disconnectRevoked,
-  openDelivery,
-} from './subscriptions/deliver.ts';
+import type { DeliveryParts } from './subscriptions/deliver.ts';
 import type { Subscriptions } from './subscriptions/exchange.ts';
+import { shareLease } from './subscriptions/groups.ts';
+import { deliverEvents, reportDelivery } from './subscriptions/jobs.ts';
 import type { TaskStates } from './tasks/task-states.ts';
 import type { Events } from './telemetry.ts';
 
@@ -54,7 +49,7 @@ export function declineLeases(store: EstateStore, declines: () => boolean): Esta
 }
 
 export type JobParts = {
-  config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs'>;
+  config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs' | 'apiRole'>;
   store: EstateStore;
   estate: Estate;
   memberships: MembershipRepair;
@@ -76,8 +71,22 @@ export type JobParts = {
   recordRetired(): Promise<void>;
 };
 
-export function pillarApiJobs(parts: JobParts) {
-  const { config, store, relay, taskStates, changes, retention, rewrap, subscriptions, events } = parts;
+type Needs<Name extends keyof JobParts> = Pick<JobParts, Name>;
+
+export type JobName =
+  | keyof ReturnType<typeof estateJobs>
+  | keyof ReturnType<typeof upkeepJobs>
+  | keyof ReturnType<typeof identityJobs>
+  | keyof ReturnType<typeof httpJobs>
+  | keyof ReturnType<typeof healthJobs>
+  | keyof ReturnType<typeof eventJobs>;
+
+export function estateJobs(
+  parts: Needs<
+    'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'
+  >,
+) {
+  const { config, store, relay, taskStates, changes, events } = parts;
   const leases = leasesOf(store, config);
   return {
     // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
@@ -107,22 +116,6 @@ export function pillarApiJobs(parts: JobParts) {
       run: () => changes.beat(),
       logFailure: events.changesFailed,
     },
-    trimHistory: {
-      everyMs: retention.everyMs,
-      waitsFirst: true,
-      lease: leases.retention,
-      run: ({ signal }) => retention.runScheduled(signal),
-      logFailure: (error) => events.historyTrimFailed({ error: toColonnadeError(error) }),
-    },
-    // Woken when a user requests a run. The timer picks up runs that other processes left unfinished.
-    rewrapValues: {
-      everyMs: 2000,
-      waitsFirst: true,
-      when: () => rewrap.isDue(),
-      lease: leases.rewrap,
-      run: (round) => rewrap.run(round),
-      logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
-    },
     // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
     generateValues: {
       everyMs: 1000,
@@ -138,69 +131,33 @@ export function pillarApiJobs(parts: JobParts) {
       run: () => parts.memberships.run(),
       logFailure: (error) => events.jobFailed('repairMemberships', error),
     },
-    // Runs until it has succeeded once. After that, the client reconnects by itself.
-    connectExchange: {
-      run: () => subscriptions.connect().then(parts.wakeDelivery),
-      ...reportDelivery(events.delivery),
-    },
-    // Lets the other instances notice a lost host, and disconnects those that have gone silent.
-    exchangeHeartbeat: {
-      everyMs: HEARTBEAT_MS,
-      run: subscriptions.heartbeat,
-      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
-    },
-    // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
-    deliverEvents: {
-      everyMs: 1000,
-      when: () => subscriptions.deliveryParts() !== undefined,
-      lease: leases.delivery,
-      run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
-      ...reportDelivery(events.delivery),
-    },
-    // Runs until the token is registered.
-    registerNewAdmin: {
-      run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
-      logFailure: (error) => events.jobFailed('registerNewAdmin', error),
-    },
-    // Runs until every bootstrap token retired at this startup has an audit record.
-    recordRetired: {
-      run: parts.recordRetired,
-      logFailure: (error) => events.jobFailed('recordRetired', error),
-    },
-    // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
-    makeRoom: {
-      everyMs: 10_000,
-      run: () => parts.room.make(),
-      backoff: { firstMs: 100, maxMs: 2000 },
-      logFailure: (error) => events.jobFailed('makeRoom', error),
-    },
-    // No `logFailure`: the report logs its own failure, along with the number of denials.
-    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
     measureOutbox: {
       everyMs: 1000,
       run: () => measureOutbox(store, events),
       logFailure: (error) => events.jobFailed('measureOutbox', error),
     },
-    measureTokenEnds: {
-      everyMs: 300_000,
-      run: () => measureTokenEnds(store, events),
-      logFailure: (error) => events.jobFailed('measureTokenEnds', error),
-    },
-    // Waits before the first run, because the other services may still be starting.
-    measureHealth: {
-      everyMs: 60_000,
+  } satisfies JobTable;
+}
+
+export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate'>) {
+  const { config, store, retention, rewrap, events } = parts;
+  const leases = leasesOf(store, config);
+  return {
+    trimHistory: {
+      everyMs: retention.everyMs,
       waitsFirst: true,
-      run: async () => void (await parts.examine(startCall(5000))),
-      logFailure: (error) => events.jobFailed('measureHealth', error),
+      lease: leases.retention,
+      run: ({ signal }) => retention.runScheduled(signal),
+      logFailure: (error) => events.historyTrimFailed({ error: toColonnadeError(error) }),
     },
-    // Looks again sooner while the states of minions are unknown, as they are at startup.
-    watchMinionReports: {
-      everyMs: 10_000,
-      async run({ signal }) {
-        await parts.evidence.look(signal);
-        return parts.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
-      },
-      logFailure: (error) => events.jobFailed('watchMinionReports', error),
+    // Woken when a user requests a run. The timer picks up runs that other processes left unfinished.
+    rewrapValues: {
+      everyMs: 2000,
+      waitsFirst: true,
+      when: () => rewrap.isDue(),
+      lease: leases.rewrap,
+      run: (round) => rewrap.run(round),
+      logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
     },
     sweepSignIns: {
       everyMs: 600_000,
@@ -224,48 +181,90 @@ export function pillarApiJobs(parts: JobParts) {
   } satisfies JobTable;
 }
 
-/** Runs the jobs of the process that holds the `deliver-events` lease, plus one job per subscriber. */
-async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise<void> {
-  const whileConnected = { everyMs: 1000, when: () => parts.exchange.isConnected() };
-  const workers = createWorkers(parts, (subscriber, readEnds) =>
-    startJob({
-      ...whileConnected,
-      run: async (round) => serveSubscriber(await openDelivery(parts, subscriber, readEnds), round.signal),
-      ...reportDelivery(parts.telemetry, subscriber.service),
-      flow: parts.telemetry.flow('inbox', subscriber.service),
-    }),
-  );
-  const report = reportDelivery(parts.telemetry);
-  await using _jobs = startJobs(
-    {
-      matchWorkers: { ...whileConnected, run: workers.match, ...report },
-      disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
-    },
-    parts.telemetry,
-  );
-  await untilAborted(signal);
-  // Stop the subscribers' jobs first, because another process may already hold the lease.
-  await workers[Symbol.asyncDispose]();
-}
-
-/** Runs the jobs of one subscriber. They share an inbox, so they fail and restart together. */
-function serveSubscriber(delivery: Delivery, signal: AbortSignal): Promise<void> {
-  return runTogether(
-    {
-      fillInbox: { everyMs: 100, run: delivery.fillInbox },
-      moveDeadLetters: { everyMs: 1000, run: delivery.moveDeadLetters },
-      postToWebhook: { run: (round) => delivery.postToWebhook(round.signal) },
-    },
-    signal,
-  );
-}
-
-function reportDelivery(
-  telemetry: Events['delivery'],
-  subscriber?: string,
-): Pick<Job, 'countFailure' | 'logFailure'> {
+export function identityJobs(parts: Needs<'events' | 'registerNewAdmin' | 'recordRetired'>) {
+  const { events } = parts;
   return {
-    countFailure: () => telemetry.countFailure(),
-    logFailure: (error) => telemetry.failed(error, subscriber),
-  };
+    // Runs until the token is registered.
+    registerNewAdmin: {
+      run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
+      logFailure: (error) => events.jobFailed('registerNewAdmin', error),
+    },
+    // Runs until every bootstrap token retired at this startup has an audit record.
+    recordRetired: {
+      run: parts.recordRetired,
+      logFailure: (error) => events.jobFailed('recordRetired', error),
+    },
+  } satisfies JobTable;
+}
+
+export function httpJobs(parts: Needs<'denials'>) {
+  return {
+    // No `logFailure`: the report logs its own failure, along with the number of denials.
+    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
+  } satisfies JobTable;
+}
+
+export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'evidence'>) {
+  const { store, events } = parts;
+  return {
+    measureTokenEnds: {
+      everyMs: 300_000,
+      run: () => measureTokenEnds(store, events),
+      logFailure: (error) => events.jobFailed('measureTokenEnds', error),
+    },
+    // Waits before the first run, because the other services may still be starting.
+    measureHealth: {
+      everyMs: 60_000,
+      waitsFirst: true,
+      run: async () => void (await parts.examine(startCall(5000))),
+      logFailure: (error) => events.jobFailed('measureHealth', error),
+    },
+    // Looks again sooner while the states of minions are unknown, as they are at startup.
+    watchMinionReports: {
+      everyMs: 10_000,
+      async run({ signal }) {
+        await parts.evidence.look(signal);
+        return parts.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
+      },
+      logFailure: (error) => events.jobFailed('watchMinionReports', error),
+    },
+  } satisfies JobTable;
+}
+
+export function eventJobs(
+  parts: Needs<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
+) {
+  const { config, store, subscriptions, events } = parts;
+  const leases = leasesOf(store, config);
+  return {
+    // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
+    makeRoom: {
+      everyMs: 10_000,
+      run: () => parts.room.make(),
+      backoff: { firstMs: 100, maxMs: 2000 },
+      logFailure: (error) => events.jobFailed('makeRoom', error),
+    },
+    // Runs until it has succeeded once. After that, the client reconnects by itself.
+    connectExchange: {
+      run: () => subscriptions.connect().then(parts.wakeDelivery),
+      ...reportDelivery(events.delivery),
+    },
+    // Lets the other instances notice a lost host, and disconnects those that have gone silent.
+    exchangeHeartbeat: {
+      everyMs: HEARTBEAT_MS,
+      run: subscriptions.heartbeat,
+      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
+    },
+    // Each round lasts as long as the lease is held, and runs the jobs in subscriptions/jobs.ts.
+    deliverEvents: {
+      everyMs: 1000,
+      when: () => config.apiRole !== 'api' && subscriptions.deliveryParts() !== undefined,
+      lease: shareLease(leases.delivery),
+      run: ({ signal }) =>
+        subscriptions.closeAfter(
+          deliverEvents(subscriptions.deliveryParts() as DeliveryParts, leases.delivery, signal),
+        ),
+      ...reportDelivery(events.delivery),
+    },
+  } satisfies JobTable;
 }

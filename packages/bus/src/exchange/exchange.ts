@@ -25,6 +25,7 @@ import {
   prepareInbox,
 } from './inbox.ts';
 import { inboxLetters } from './inbox-letters.ts';
+import { watchInboxes } from './inbox-news.ts';
 import { type OwnAccount, userOf } from './keys.ts';
 import { passOnDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
@@ -33,7 +34,8 @@ type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'log
   InboxSettings & {
     key: string;
     admit: Admit;
-    take: (publication: Publication) => void;
+    /** Undefined leaves all publications to the other instances. */
+    take: ((publication: Publication) => void) | undefined;
     fitness: Standing | undefined;
   };
 
@@ -66,10 +68,12 @@ export async function connectExchange(options: ExchangeOptions) {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
   const whileFit = (on: NatsConnection, subscribe: () => Subscription) =>
     subscribeWhileFit(subscribe, options.fitness, () => !on.isClosed());
-  const publications = whileFit(connection, () => servePublications(connection, options.take));
+  const { take } = options;
+  const publications = take && whileFit(connection, () => servePublications(connection, take));
   passOnDelayedNaks(connection);
   whileFit(auth, () => serveLogins(auth, options.key, options.admit));
-  const heartbeat = watchPeers({ connection, auth, system }, options.logger);
+  const watchInbox = watchInboxes(connection);
+  const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection.flush(), auth.flush()]);
   const opened = opening.move();
   return {
@@ -78,14 +82,17 @@ export async function connectExchange(options: ExchangeOptions) {
      * Call this every `HEARTBEAT_MS`. After the first call, other instances disconnect this one if its heartbeats stop.
      */
     heartbeat,
+    joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     stopTaking: (): Promise<void> =>
-      within(publications.drain(), DRAIN_MS, () => new Error('no answer')).catch((err: unknown) => {
-        // Events that never arrive cannot be counted.
-        const message =
-          'the exchange did not confirm the stop, so plain NATS publishes on their way here may be lost';
-        if (watch.isConnected()) options.logger.warn({ err }, message);
-      }),
+      within(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(
+        (err: unknown) => {
+          // Events that never arrive cannot be counted.
+          const message =
+            'the exchange did not confirm the stop, so plain NATS publishes on their way here may be lost';
+          if (watch.isConnected()) options.logger.warn({ err }, message);
+        },
+      ),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {
@@ -94,6 +101,7 @@ export async function connectExchange(options: ExchangeOptions) {
         ...inboxWriter(place),
         ...inboxReader(place),
         ...inboxLetters(place, options),
+        watch: watchInbox.bind(undefined, service),
         prepare: (subscription: string) => prepareInbox(place, subscription, options),
         delete: () => deleteInbox(place),
       };

@@ -7,11 +7,12 @@ import type { Events } from '../telemetry.ts';
 import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
 import { isBinaryMode, keepNumbers, readBinaryEvent } from './http-binding.ts';
 import type { IntakeSteps } from './intake.ts';
+import { inPublishSpan } from './trace.ts';
 
 export type IntakeParts = AcceptParts & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
-  events: Pick<Events, 'publishesDropped'>;
+  events: Pick<Events, 'publishesDropped' | 'eventsRefused'>;
 };
 
 /**
@@ -31,6 +32,7 @@ export function intakeSteps(parts: IntakeParts, budgetMs: number): IntakeSteps {
       const service = parts.store.getService(name);
       return (publication) => check(parts, service, publication, budgetMs);
     },
+    refused: parts.events.eventsRefused,
     dropped: parts.events.publishesDropped,
   };
 }
@@ -49,7 +51,10 @@ async function check(
   const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
   const call = startCall(budgetMs);
   const event = await acceptEvent(parts, sender, readPublication(publication), call);
-  return () => storeEvent(parts, sender, event, call);
+  return () =>
+    inPublishSpan(service.id, event, publication.headers, (traced) =>
+      storeEvent(parts, sender, traced, call),
+    );
 }
 
 /**

@@ -39,6 +39,7 @@ export const exchangeSettings = {
 };
 
 export type ExchangeConfig = ConfigOf<typeof exchangeSettings> & {
+  apiRole: 'all' | 'api' | 'events';
   requestBudgetMs: number;
   hostName?: string | undefined;
 };

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
+import { groupOf } from './groups.ts';
+import { type PageBus, sharePages } from './pages.ts';
+import { type RosterStore, watchRoster } from './roster.ts';
+import { createScan } from './scan.ts';
+
+/** A service event stream with these sequence numbers, which notes each read in `log`. */
+function busOf(seqs: number[], log: string[]): PageBus {
+  const size = { firstSeq: 1, messages: 0, createdMs: 1, maxAgeMs: 0, bytes: 0, maxBytes: 0 };
+  return {
+    readStreamEnds: async (name) => ({ ...size, lastSeq: name === SOURCE ? (seqs.at(-1) ?? 0) : 0 }),
+    async readStream(_, { from, limit }) {
+      log.push('read');
+      const found = seqs.filter((seq) => 'afterSeq' in from && seq > from.afterSeq).slice(0, limit);
+      return found.map((seq) => ({ seq, subject: 'note', storedAtMs: 1, payload: new Uint8Array() }));
+    },
+  };
+}
+
+test('subscriptions are checked between reading a page and handing it on, and a hole or a new stream wakes all', async () => {
+  const [seqs, log]: [number[], string[]] = [[1], []];
+  const scan = createScan(busOf(seqs, log), async () => void log.push('check'));
+  using _listening = scan.listen((_, run) => log.push(run ? `${run.afterSeq}-${run.untilSeq}` : 'all'));
+  const round = async (...now: number[]) => {
+    seqs.splice(0, seqs.length, ...now);
+    await scan.read();
+    return log.splice(0);
+  };
+  await round(1);
+  assert.deepEqual(await round(1), []);
+  assert.deepEqual(await round(1, 2, 3), ['read', 'check', '1-3']);
+  assert.deepEqual(await round(1, 2, 3, 5), ['read', 'check', 'all']);
+  assert.deepEqual(await round(1), ['check', 'all']);
+});
+
+test('feeds that catch up together from different positions share their reads', async () => {
+  const log: string[] = [];
+  const seqs = Array.from({ length: 3000 }, (_, at) => at + 1);
+  const pages = sharePages(busOf(seqs, log), SOURCE);
+  const catchUp = async (start: number) => {
+    let count = 0;
+    for (let afterSeq = start; afterSeq < seqs.length; ) {
+      const { page, untilSeq } = await pages.read({ afterSeq, endSeq: seqs.length, limit: 500 });
+      [count, afterSeq] = [count + page.length, untilSeq];
+    }
+    assert.equal(count, seqs.length - start);
+  };
+  await Promise.all(Array.from({ length: 100 }, (_, at) => catchUp((at * 1237) % seqs.length)));
+  assert.ok(log.length <= 20, `${log.length} reads`);
+});
+
+test('the services are listed again only when the clock has moved', async () => {
+  const clock = { incarnation: 'first', tick: 1 };
+  const store = { snapshot: async () => ({ clock }), listServices: async () => ({ rows: [] }) };
+  const read = watchRoster(store as unknown as RosterStore);
+  for (const change of [{ tick: 2 }, { incarnation: 'restored' }]) {
+    const before = await read();
+    assert.equal(await read(), before);
+    Object.assign(clock, change);
+    assert.notEqual(await read(), before);
+  }
+});
+
+test('subscribers stay in the groups that other releases expect', () => {
+  assert.deepEqual(['shop', 'billing', 'audit'].map(groupOf), [5, 4, 0]);
+});
