@@ -164,7 +164,7 @@ test('two processes share the subscribers, and freezing or killing one loses not
     for (const id of READERS) await company.untilIn(id, GAP);
   });
 
-  await t.test('a stream that was lost and recreated gives a gap, and is then read from its start', async () => {
+  await t.test('a recreated stream gives a gap, and is then read from its start', async () => {
     await company.register('newcomer', { subscription: { events: ['shop:note'] } });
     await company.publish();
     await company.untilIn('newcomer', company.sent.at(-1) ?? '');
