@@ -11,6 +11,7 @@ const ALLOWED = [
   'packages/service-kit/src/jobs/',
   'packages/service-kit/src/run-service.ts',
   'packages/bus/src/consume.ts',
+  'packages/bus/src/consume-window.ts',
   'packages/estate-store/src/mongo/write-queue.ts',
   'services/pillar-merger/src/bridge/read-loop.ts',
   'services/tls-rotator/src/kube/reflector.ts',

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { LAST_GRACE_MS, TAKEOVER_MS } from '../lead/lease.ts';
 import type { HookEnd } from '../run/run-hook.ts';
 import { notStarted } from '../run/run-hooks.ts';
@@ -27,6 +28,11 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
     ended.resolve(
       notStarted('unknown', `the standby on ${host} stopped responding; the hook was not run again`),
     );
+  const ask = (): undefined => {
+    unanswered += 1;
+    if (unanswered * ASK_MS > TAKEOVER_MS) giveUp();
+    else send({ kind: 'ask', job });
+  };
   return {
     job,
     receive(message) {
@@ -43,11 +49,7 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
     async start(variables, signal) {
       send({ kind: 'start', job, variables });
       using timers = new DisposableStack();
-      using _asking = setInterval(() => {
-        unanswered += 1;
-        if (unanswered * ASK_MS > TAKEOVER_MS) giveUp();
-        else send({ kind: 'ask', job });
-      }, ASK_MS);
+      timers.adopt(startJob({ everyMs: ASK_MS, waitsFirst: true, run: ask }), (asking) => void asking.stop());
       using _stopping = addAbortListener(signal, () => {
         send({ kind: 'stop', job });
         timers.use(setTimeout(giveUp, LAST_GRACE_MS + ASK_MS));
