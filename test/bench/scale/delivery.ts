@@ -16,7 +16,7 @@ export async function measureDelivery(options: BenchOptions): Promise<Row[]> {
     what: `events delivered, ${SUBSCRIBERS} subscribers`,
     instances,
     callersEach: 48,
-    counter: 'colonnade_api_delivered_events_total',
+    counter: 'colonnade_api_events_delivered_total',
     token: stack.secrets.adminToken,
     ask: () => send(turn++),
   });
