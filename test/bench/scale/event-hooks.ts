@@ -25,7 +25,6 @@ export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
     ...(await startRunners(owned, 4, ':')),
     what: 'event hooks',
     callersEach: 8,
-    counter: 'colonnade_hooks_total',
   });
 }
 

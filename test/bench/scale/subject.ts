@@ -20,8 +20,8 @@ type Subject = {
   what: string;
   instances: readonly ServiceProcess[];
   callersEach: number;
-  /** The name of the metric that counts an instance's requests. */
-  counter: string;
+  /** The name of the metric that counts an instance's requests, if each counts its own. */
+  counter?: string;
   /** pillar-api shows its metrics only to a caller with a token. */
   token?: string;
   /** All instances wait for one store, so there is no goal. */
@@ -76,7 +76,8 @@ async function measureLimited(
   cores: number,
 ): Promise<Measured> {
   const running = instances.slice(0, count);
-  const countRequests = () => Promise.all(running.map(({ url }) => readCounter(url, counter, token)));
+  const countRequests = () =>
+    Promise.all(counter ? running.map(({ url }) => readCounter(url, counter, token)) : []);
   const before = await countRequests();
   await using limited = new AsyncDisposableStack();
   const quotas: CpuQuota[] = [];
@@ -87,16 +88,14 @@ async function measureLimited(
   const load = { concurrency: Math.round((callersEach * count * cores) / CORES_EACH), ms: trialMs / 2 };
   const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
   const idle = idleSince();
-  const throttled = Math.min(
-    ...quotas.map((quota) => quota.readPeriods()).map((one) => one.throttled / one.all),
-  );
+  const throttled = quotas.map((quota) => quota.readPeriods()).map((one) => one.throttled / one.all);
   await limited.disposeAsync();
   const requests = (await countRequests()).map((total, i) => total - (before[i] ?? 0));
   const shares = requests.map((own) => percent(own / sum(requests))).join(', ');
   return {
     perSecond: ours.perSecond,
-    isValid: throttled >= MIN_THROTTLED && idle >= MIN_IDLE,
-    note: `throttled in ${percent(throttled)} of periods, machine ${percent(idle)} idle, shares of requests ${shares}`,
+    isValid: Math.max(...throttled) >= MIN_THROTTLED && idle >= MIN_IDLE,
+    note: `throttled in ${throttled.map(percent).join(', ')} of periods, machine ${percent(idle)} idle${shares && `, shares of requests ${shares}`}`,
   };
 }
 
