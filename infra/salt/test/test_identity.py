@@ -186,7 +186,14 @@ class Engine(unittest.TestCase):
             os.unlink(self.file)
         self.assertEqual(len(self.api.asked), 4)
 
-    def test_an_identity_that_has_expired_needs_a_new_one_time_token(self):
+    def test_the_key_replaces_a_token_that_expired_while_the_host_was_paused(self):
+        self.api.answer = lambda number: (201, {}, {**identity(number)[2], "key": "host-key"})
+        self.engine.keep(self.options)
+        self.api.answer = lambda number: (401, {}, {"code": "unauthorized"}) if number == 2 else identity(number)
+        self.assertEqual(self.engine.keep(self.options, self.at(500)), "recovered")
+        self.assertEqual(self.api.asked[2], ("/identity/token", "Bearer host-key"))
+
+    def test_an_expired_identity_without_a_key_needs_a_new_one_time_token(self):
         self.engine.keep(self.options)
         self.put(self.file, json.dumps({**self.kept(), "received_boot": self.started.boot - 901}))
         self.refuse("has expired")

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -9,6 +9,7 @@ import { findPython } from '../../../test/support/python.ts';
 import { plain, startWorld } from './support.ts';
 
 const run = promisify(execFile);
+const DAY_S = 86_400;
 const ENGINES = path.join(import.meta.dirname, '../../../infra/salt/colonnade_salt/engines');
 
 /**
@@ -34,7 +35,7 @@ except engine.IdentityError as error:
     print("refused:", error)
 `;
 
-test('the engine enrolls with a real pillar-api even after a lost response, keeps its own file, renews, and learns of a revocation', async () => {
+test('the engine enrolls with a real pillar-api even after a lost response, keeps its own file, renews, recovers, and learns of a revocation', async () => {
   await using world = await startWorld();
   const { command } = await findPython();
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
@@ -66,9 +67,23 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   assert.equal(second.sub, 'master:salt-east');
   assert.notEqual(second.jti, first.jti);
 
-  // A copy of the one-time token is now useless.
+  assert.equal(await keep(DAY_S), 'recovered');
+  assert.equal((await whoIs()).sid, enrolment.id);
+
+  // A copy of the one-time token is useless to a host without the key.
   await writeFile(onceFile, `${enrolment.token}\n`, { mode: 0o600 });
-  assert.match(await keep(100_000), /refused: .*401 \(unauthorized\)/u);
+  await rename(identityFile, `${identityFile}.aside`);
+  assert.match(await keep(), /refused: .*401 \(unauthorized\)/u);
+  await rename(`${identityFile}.aside`, identityFile);
+  assert.equal(await keep(2 * DAY_S), 'recovered');
+  await rm(onceFile);
+
   await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrolment.id}`);
-  assert.match(await keep(1000), /refused: .*401 \(unauthorized\)/u);
+  for (const lateS of [2 * DAY_S + 500, 3 * DAY_S])
+    assert.match(await keep(lateS), /refused: .*401 \(unauthorized\).*colonnade master enrol/u);
+  const next = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
+  await writeFile(onceFile, `${next.token}\n`, { mode: 0o600 });
+  assert.equal(await keep(3 * DAY_S), 'enrolled');
+  assert.equal(await keep(4 * DAY_S), 'recovered');
+  assert.equal((await whoIs()).sid, next.id);
 });

@@ -2,7 +2,8 @@
 Engine that maintains this master's identity, a token that is valid for 15 minutes.
 
 The engine enrolls once, using a one-time token from an admin. It saves the identity in a private file (0600), where the
-external pillar reads it, and renews it well before it expires.
+external pillar reads it, and renews it well before it expires. The file also holds the host's long-lived key, which
+gets a new token after an outage of any length.
 
 The token's lifetime comes from its own claims (``exp`` minus ``iat``), and its age is measured by this host's time
 since boot. No two clocks are compared, so changing a clock doesn't affect renewal. Tokens are never logged; for
@@ -38,10 +39,15 @@ RENEW_BELOW = 0.6
 # Disk space to reserve before requesting a token. This is more than any token needs.
 RESERVED_BYTES = 16_384
 OPTIONS = ("identity_file", "enrol_token_file", "api_url", "api_ca", "api_insecure_http")
+_HOW_TO_ENROL = "save a one-time token from 'colonnade master enrol' in enrol_token_file"
 
 
 class IdentityError(Exception):
-    """The identity could not be obtained. The message never contains a token."""
+    """The identity could not be obtained. The message never contains a token. ``code`` is pillar-api's, if any."""
+
+    def __init__(self, text: str, code: str | None = None) -> None:
+        super().__init__(text)
+        self.code = code
 
 
 # `wall` is seconds since the epoch, and can be changed. `boot` is seconds since the boot that `boot_id` identifies.
@@ -89,13 +95,36 @@ def keep(options, clock=read_clock):
         now = clock()
         left = 0 if identity is None else seconds_left(identity, now)
         if left <= 0:
-            return _enrol(options, identity, now)
+            return _recover(options, identity, now) if identity and identity["key"] else _enrol(options, identity, now)
         # If more than a full lifetime is left, the clock was set back, so renew the token.
         if identity["life"] * RENEW_BELOW < left <= identity["life"]:
             return "fresh"
-        with _prepared(path) as file:
-            file.commit(_ask(options, "/identity/renew", identity["token"]), now)
+        try:
+            _replace(options, "/identity/renew", identity["token"], identity, now)
+        except IdentityError as error:
+            # A token can expire unnoticed, because the clocks of a paused virtual machine stop.
+            if error.code != "unauthorized" or not identity["key"]:
+                raise
+            return _recover(options, identity, now)
         return "renewed"
+
+
+def _replace(options: dict, route: str, credential: str, identity: dict, now: Moment) -> None:
+    with _prepared(options["identity_file"]) as file:
+        file.commit(_ask(options, route, credential), now, identity["key"])
+
+
+def _recover(options: dict, lapsed: dict, now: Moment) -> str:
+    """Get a token with the host's key. If that fails, a new one-time token can replace the key."""
+    try:
+        _replace(options, "/identity/token", lapsed["key"], lapsed, now)
+    except IdentityError as error:
+        if _has_enrol_token(options):
+            return _enrol(options, lapsed, now)
+        if error.code == "unauthorized":
+            raise IdentityError(f"this host's key is no longer valid: {error}: {_HOW_TO_ENROL}") from None
+        raise
+    return "recovered"
 
 
 def seconds_left(identity, now):
@@ -105,19 +134,21 @@ def seconds_left(identity, now):
     return identity["expires_at"] - now.wall
 
 
+def _has_enrol_token(options: dict) -> bool:
+    return bool(options.get("enrol_token_file")) and not is_missing(options["enrol_token_file"])
+
+
 def _enrol(options, expired, now):
-    token_file = options.get("enrol_token_file")
-    if not token_file or is_missing(token_file):
+    if not _has_enrol_token(options):
         what = "has expired" if expired else "is missing"
-        fix = "save a one-time token from 'colonnade master enrol' in enrol_token_file"
-        raise IdentityError(f"the identity {what}: {fix}")
+        raise IdentityError(f"the identity {what}: {_HOW_TO_ENROL}")
+    token_file = options["enrol_token_file"]
     token = _read_private(token_file, "enrol_token_file")
     # Prepare the file first, so that the one-time token isn't spent on an identity that can't be saved.
     secret_file = f"{options['identity_file']}.enrolling"
     with _prepared(options["identity_file"]) as file:
         file.commit(_ask_to_enrol(options, token, _kept_secret(secret_file)), now)
     try:
-        # The secret would be a permanent credential, and a master should hold only tokens that expire.
         os.unlink(secret_file)
         # Remove the spent token so that it isn't mistaken for a valid one.
         os.unlink(token_file)
@@ -158,7 +189,7 @@ def read_identity(path):
         # Older engines didn't write these fields, in which case the wall clock is used.
         life = float(found.get("life", times["expires_at"] - times["issued_at"]))
         boot = {"boot_id": found.get("boot_id"), "received_boot": float(found.get("received_boot", 0))}
-        return {"token": str(found["token"]), "life": life, **times, **boot}
+        return {"token": str(found["token"]), "key": found.get("key"), "life": life, **times, **boot}
     except (ValueError, KeyError, TypeError):
         raise IdentityError("identity_file does not contain an identity: delete it and enrol again") from None
 
@@ -203,10 +234,11 @@ class _prepared:
         self.__exit__()
         raise IdentityError("the file system that holds identity_file ignores mode 0600: choose another folder")
 
-    def commit(self, answer, now):
+    def commit(self, answer, now, key=None):
         """Save the identity. ``now`` must be from before the request, so that the age is never underestimated."""
         content = {**_read_answer(answer), "issued_at": now.wall, "received_boot": now.boot, "boot_id": now.boot_id}
         content["expires_at"] = now.wall + content["life"]
+        content["key"] = key or answer.get("key")
         self.write(json.dumps(content))
 
     def write(self, text):
@@ -275,4 +307,4 @@ def _ask(options, route, token):
     try:
         return call_api(options, token, "POST", route)
     except ApiError as error:
-        raise IdentityError(str(error)) from None
+        raise IdentityError(str(error), error.code) from None
