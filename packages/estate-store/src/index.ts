@@ -31,6 +31,7 @@ export type * from './records/records.ts';
 export { TASK_STATES } from './records/records.ts';
 export type * from './records/traces.ts';
 export { type Basis, CLAIM_ALL, LINK } from './rules/claims.ts';
+export { digestInventory } from './rules/inventory-digest.ts';
 export { kidsOf } from './rules/key-use.ts';
 export { joinMemberships, namedCollections } from './rules/memberships.ts';
 export { findLacking } from './rules/minion-state.ts';

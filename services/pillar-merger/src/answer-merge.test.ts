@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ColonnadeError, minionEnv, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { createCollectionTree, type EstateView } from '@colonnade/merge';
+import { createCollectionTree } from '@colonnade/merge';
 import { markerOf } from '@colonnade/value/outline';
 import { answerMerge, type MergeDeps } from './answer-merge.ts';
+import type { CachedView } from './estate-view.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
 const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
@@ -18,17 +19,18 @@ const secret: PillarRecord = {
   isSecret: true,
   ...by,
 };
-const view: EstateView = {
+const view: CachedView = {
   master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'refuse', ...by }),
   minion: () => ({ master: 'm1', id: 'web-1', collections: [], registeredBy: 'api', ...by }),
   task: () => undefined,
   inventory: () => undefined,
+  lacksInventory: () => true,
   tree: () => createCollectionTree([]),
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };
 
 /** Starts a merge in which the test decides when the KMS responds and when the audit record is stored. */
-function start(changes: Partial<MergeDeps> = {}) {
+function start(changes: Partial<MergeDeps> = {}, inventory?: string) {
   const opened = Promise.withResolvers<void>();
   const stored = Promise.withResolvers<void>();
   const begun = { kms: Promise.withResolvers<void>(), record: Promise.withResolvers<object>() };
@@ -55,7 +57,7 @@ function start(changes: Partial<MergeDeps> = {}) {
   // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
-  const answer = answerMerge(request, { ...deps, ...changes }, startCall(60_000));
+  const answer = answerMerge({ ...request, inventory }, { ...deps, ...changes }, startCall(60_000));
   answer.then(
     () => (isAnswered = true),
     () => (isAnswered = true),
@@ -80,6 +82,14 @@ test("the answer lists a minion's collections and their ancestors", async () => 
   merge.stored.resolve();
   merge.opened.resolve();
   assert.deepEqual((await merge.answer).collections, ['db', 'linux', 'web']);
+});
+
+test('a stale inventory is refused before anything is decrypted, but a revoked token is not told so', async () => {
+  await assert.rejects(start({ askKms: () => assert.fail('asked') }, 'digest').answer, {
+    code: 'precondition_failed',
+  });
+  const verifyToken = async () => ({ tokenId: 'revoked' });
+  await assert.rejects(start({ verifyToken }, 'digest').answer, { code: 'unauthorized' });
 });
 
 describe('the audit record of a merge', () => {
@@ -120,7 +130,7 @@ describe('the audit record of a merge', () => {
 test("a master is told why pillar-api did not generate a minion's own values", async () => {
   const value = markerOf('!generate', { type: 'password', per: 'minion', state: { id: 'a'.repeat(12) } });
   const recipe = { ...secret, value: { $enc: {}, $outline: JSON.stringify({ hidden: false, value }) } };
-  const lacking: EstateView = { ...view, scope: (env) => (env === recipe.pillarenv ? [recipe] : []) };
+  const lacking: CachedView = { ...view, scope: (env) => (env === recipe.pillarenv ? [recipe] : []) };
   const { answer } = start({
     estate: {
       read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(lacking) }),

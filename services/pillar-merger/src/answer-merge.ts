@@ -21,7 +21,7 @@ import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
-import { storedBytes } from './estate-view.ts';
+import { type CachedView, storedBytes } from './estate-view.ts';
 import { type AskGenerate, planWithGenerated } from './lacking-values.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { readGrains } from './read-grains.ts';
@@ -35,6 +35,8 @@ export type MergeRequest = {
   pillarenv: string;
   /** If false, an unknown minion gets the pillar of a new minion without being registered. */
   register?: boolean | undefined;
+  /** The digest of the inventory that the pillar must follow. */
+  inventory?: string | undefined;
   /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
   receivedAtMs: number;
 };
@@ -76,7 +78,7 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
  * returned. crypto-kms audits merges that use bundles. Any other merge is audited here while crypto-kms decrypts its
  * secrets, and a refusal is recorded afterward if decryption fails.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
- * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded)
+ * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded) | `precondition_failed`
  */
 export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: Call): Promise<MergeAnswer> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
@@ -119,6 +121,7 @@ async function planOrRegister(
 ): Promise<{ clock: number; plan: MergedPlan }> {
   const read = (supposed?: readonly string[]) =>
     deps.estate.read(call, (view) => {
+      requireInventory(view, request, tokenId);
       const plan = planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy);
       if (plan.kind !== 'merged') return plan;
       const fromGeneration = servesGeneration(view, request, plan.scopes);
@@ -132,6 +135,21 @@ async function planOrRegister(
   }
   if (result.kind === 'merged') return { clock: clock.tick, plan: result };
   throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+}
+
+/** Runs before the plan, which may refuse a request because of memberships that the right inventory would change. */
+function requireInventory(
+  view: CachedView,
+  { master, minionId, inventory }: MergeRequest,
+  tokenId: string,
+): void {
+  if (inventory === undefined || !view.lacksInventory(master, minionId, inventory)) return;
+  // The plan refuses a revoked token, which must learn nothing about inventories.
+  if (view.master(master)?.tokenIds.includes(tokenId))
+    throw new ColonnadeError(
+      'precondition_failed',
+      'the stored inventory is not the one that the master sent',
+    );
 }
 
 /** Returns a view in which an unregistered minion appears as a member of the given collections. */

@@ -147,6 +147,7 @@ const STATUS: Readonly<Record<BridgeErrorCode, number>> = {
   unauthorized: 401,
   forbidden: 403,
   kms_refused: 403,
+  stale_inventory: 412,
   unknown_master: 404,
   unknown_minion: 404,
   too_large: 413,

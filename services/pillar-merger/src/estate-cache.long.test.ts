@@ -10,6 +10,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import {
+  digestInventory,
   type EstateQuery,
   type EstateReader,
   type EstateStore,
@@ -265,6 +266,35 @@ test('after a restore nothing cached is used', async () => {
   const after = await cache.read(call(), (view) => view.tree());
   assert.notEqual(after.clock.incarnation, before.clock.incarnation);
   assert.notEqual(after.result, before.result);
+});
+
+test("an inventory's digest outlasts other writes, but follows each change to the inventory", async () => {
+  const { cache, queries } = await openCache();
+  const name = { master: 'm1', id: 'new-1' };
+  const tell = (hostname: string, expect?: 'absent') =>
+    write({ kind: 'inventory.put', expect, record: { ...name, facts: { hostname } } });
+  const has = async (hostname: string) => {
+    const digest = digestInventory({ facts: { hostname } });
+    return !(await cache.read(call(), (view) => view.lacksInventory('m1', name.id, digest))).result;
+  };
+  assert.equal(await has('a'), false);
+  await tell('a', 'absent');
+  assert.equal(await has('a'), true);
+  await tell('b');
+  assert.equal(await has('a'), false);
+  await write({ ...minion(name.id, []), expect: 'absent' } as Mutation);
+  assert.equal(await has('b'), true);
+  queries.length = 0;
+  await write(minion('web-1', []));
+  assert.equal(await has('b'), true);
+  assert.deepEqual(
+    queries.map(({ inventories }) => inventories),
+    [undefined],
+  );
+  await tell('c');
+  assert.deepEqual([await has('b'), await has('c')], [false, true]);
+  await write({ kind: 'minion.delete', ...name, expect: undefined });
+  assert.equal(await has('c'), false);
 });
 
 test('an inventory is read only for a pillar that refers to a grain, and again after any write', async () => {

@@ -1,10 +1,19 @@
 import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
-import type { EstateView } from '@colonnade/merge';
 import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
-import { type Attempt, attempt, type Piece, type PieceKey, piecesOf, queryFor } from './estate-view.ts';
+import {
+  type Attempt,
+  attempt,
+  type CachedView,
+  endsWithTick,
+  type Piece,
+  type PieceKey,
+  piecesChangedBy,
+  piecesOf,
+  queryFor,
+} from './estate-view.ts';
 
 type EstateCacheOptions = {
   reader: Pick<EstateReader, 'snapshot'>;
@@ -26,7 +35,7 @@ export type EstateCache = {
    */
   read<T>(
     call: Call,
-    compute: (view: EstateView) => T,
+    compute: (view: CachedView) => T,
     options?: { fresh: boolean },
   ): Promise<{ clock: Clock; result: T }>;
   /** Reads the store's clock and drops the pieces that have changed. */
@@ -80,7 +89,9 @@ function createHeldPieces(options: EstateCacheOptions) {
   const apply = (snapshot: EstateSnapshot): boolean => {
     const cleared = isOtherTime(clock, snapshot) || snapshot.changed === 'all';
     if (cleared) pieces.clear();
-    else for (const key of snapshot.changed as readonly ChangeKey[]) pieces.delete(key);
+    else
+      for (const key of (snapshot.changed as readonly ChangeKey[]).flatMap(piecesChangedBy))
+        pieces.delete(key);
     if (clock?.tick !== snapshot.clock.tick) {
       for (const key of inventories) pieces.delete(key);
       inventories.clear();
@@ -106,10 +117,10 @@ function createHeldPieces(options: EstateCacheOptions) {
       const startedMs = performance.now();
       const snapshot = await within(options.reader.snapshot(query), options.readTimeoutMs, storeTimeout);
       const cleared = apply(snapshot);
-      const loaded = piecesOf(query, snapshot);
+      const loaded = piecesOf(wanted, query, snapshot);
       for (const { key, piece, bytes } of loaded) {
         pieces.set(key, piece, bytes);
-        if (piece.kind === 'inventory') inventories.add(key);
+        if (endsWithTick(piece)) inventories.add(key);
       }
       options.onRead?.({ keys: loaded.length, durationMs: performance.now() - startedMs, cleared });
       if (cleared || touchesMasters(snapshot)) options.onMastersChanged?.();

@@ -3,6 +3,7 @@ import {
   type ChangeKey,
   type Clock,
   type CollectionRecord,
+  digestInventory,
   type EstateQuery,
   type EstateSnapshot,
   type InventoryRecord,
@@ -15,8 +16,12 @@ import {
 import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
-/** The store doesn't report every change to an inventory, so those pieces are valid only until its clock advances. */
-export type PieceKey = ChangeKey | `inventory:${string}`;
+export type PieceKey = ChangeKey | `inventory:${string}` | `digest:${string}`;
+
+export type CachedView = EstateView & {
+  /** Whether the minion's stored inventory is missing or has another digest. */
+  lacksInventory(master: string, id: string, digest: string): boolean;
+};
 
 export type Piece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
@@ -24,6 +29,7 @@ export type Piece =
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
+  | { kind: 'digest'; digest: string | undefined; isAccepted: boolean }
   | { kind: 'task'; record: TaskRecord | undefined };
 
 /** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
@@ -55,12 +61,26 @@ function taskKey(id: string): ChangeKey {
 }
 
 /**
+ * Whether a piece is valid only until the clock advances. The store doesn't report changes to pending inventories, and
+ * release 0.4 reports none at all. An outdated digest is less harmful than outdated facts, and every merge needs one.
+ */
+export function endsWithTick(piece: Piece): boolean {
+  return piece.kind === 'inventory' || (piece.kind === 'digest' && !piece.isAccepted);
+}
+
+/** Returns the pieces that a change invalidates. Deleting a minion also deletes its inventory. */
+export function piecesChangedBy(key: ChangeKey): readonly PieceKey[] {
+  const isOfMinion = key.startsWith('minion:') || key.startsWith('inventory:');
+  return isOfMinion ? [key, `digest:${key.slice(key.indexOf(':') + 1)}`] : [key];
+}
+
+/**
  * Runs a computation on the cached pieces and records which ones it used. A missing piece reads as empty, which
  * invalidates the outcome, but `used` then shows what to fetch before the next attempt.
  */
 export function attempt<T>(
   lookup: (key: PieceKey) => Piece | undefined,
-  compute: (view: EstateView) => T,
+  compute: (view: CachedView) => T,
 ): Attempt<T> {
   const used = new Map<PieceKey, Piece | undefined>();
   let missing = false;
@@ -74,7 +94,7 @@ export function attempt<T>(
   return { used, missing, outcome };
 }
 
-function viewOf(take: (key: PieceKey) => Piece | undefined): EstateView {
+function viewOf(take: (key: PieceKey) => Piece | undefined): CachedView {
   return {
     master: (id) => {
       const piece = take(masterKey(id));
@@ -89,6 +109,11 @@ function viewOf(take: (key: PieceKey) => Piece | undefined): EstateView {
     inventory: (master, id) => {
       const piece = take(`inventory:${master}/${id}`);
       return piece?.kind === 'inventory' ? piece.record : undefined;
+    },
+    lacksInventory: (master, id, digest) => {
+      // An unread digest counts as a match, so that the attempt continues and one read fetches all of its pieces.
+      const piece = take(`digest:${master}/${id}`);
+      return piece?.kind === 'digest' && piece.digest !== digest;
     },
     task: (id) => {
       const piece = take(taskKey(id));
@@ -119,10 +144,13 @@ function settle<T>(work: () => T): () => T {
 /** A piece with its approximate size in memory. */
 type LoadedPiece = { key: PieceKey; piece: Piece; bytes: number };
 
+function namesIn(keys: readonly PieceKey[], prefix: string): string[] {
+  return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+}
+
 export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): EstateQuery {
-  const names = (prefix: string) =>
-    keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
-  const inventories = names('inventory:');
+  const names = (prefix: string) => namesIn(keys, prefix);
+  const inventories = [...new Set([...names('inventory:'), ...names('digest:')])];
   return {
     since,
     scopes: names('scope:'),
@@ -135,7 +163,11 @@ export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): E
 }
 
 /** Splits a snapshot into pieces. A record that doesn't exist also gets a piece, so that its absence is cached. */
-export function piecesOf(query: EstateQuery, snapshot: EstateSnapshot): readonly LoadedPiece[] {
+export function piecesOf(
+  keys: readonly PieceKey[],
+  query: EstateQuery,
+  snapshot: EstateSnapshot,
+): readonly LoadedPiece[] {
   const scopes = query.scopes.map((scope): LoadedPiece => {
     const records = snapshot.scopes.get(scope) ?? [];
     return { key: scopeKey(scope), piece: { kind: 'scope', records }, bytes: scopeBytes(scope, records) };
@@ -154,19 +186,29 @@ export function piecesOf(query: EstateQuery, snapshot: EstateSnapshot): readonly
     const targets = (record?.minions.length ?? 0) + (record?.collections.length ?? 0);
     return { key: taskKey(id), piece: { kind: 'task', record }, bytes: ENTRY_BYTES * (8 + 4 * targets) };
   });
-  const inventories = (query.inventories ?? []).map((key): LoadedPiece => {
-    const record = snapshot.inventories?.get(key);
-    const bytes = 4 * ENTRY_BYTES + valueBytes(record?.facts ?? null);
-    return { key: `inventory:${key}`, piece: { kind: 'inventory', record }, bytes };
-  });
   return [
     ...scopes,
     ...masters,
     ...minions,
     ...tasks,
-    ...inventories,
+    ...inventoryPieces(keys, snapshot),
     ...collectionsPiece(snapshot.collections),
   ];
+}
+
+function inventoryPieces(keys: readonly PieceKey[], { inventories }: EstateSnapshot): readonly LoadedPiece[] {
+  const whole = namesIn(keys, 'inventory:').map((name): LoadedPiece => {
+    const record = inventories?.get(name);
+    const bytes = 4 * ENTRY_BYTES + valueBytes(record?.facts ?? null);
+    return { key: `inventory:${name}`, piece: { kind: 'inventory', record }, bytes };
+  });
+  const digests = namesIn(keys, 'digest:').map((name): LoadedPiece => {
+    const record = inventories?.get(name);
+    const digest = record && digestInventory(record);
+    const piece: Piece = { kind: 'digest', digest, isAccepted: record?.accepted === true };
+    return { key: `digest:${name}`, piece, bytes: 3 * ENTRY_BYTES };
+  });
+  return [...whole, ...digests];
 }
 
 function collectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {

@@ -112,6 +112,8 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
     events.outcome(ended);
     const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
     if (request === undefined || wasAnswered) return;
+    // The master sends the inventory and asks again.
+    if (code === 'stale_inventory') return;
     const { minion_id: minionId, pillarenv } = request;
     outcomes.note({ master: entry.master, minionId, pillarenv, durationMs, code, error, answer });
   };

@@ -21,7 +21,12 @@ const TROUBLE: ReadonlySet<string> = new Set([
 ]);
 
 /** Codes for a request that was rightly refused. Any other failure counts against the master's merges. */
-const REFUSALS: ReadonlySet<string> = new Set(['bad_request', 'forbidden', 'unknown_minion']);
+const REFUSALS: ReadonlySet<string> = new Set([
+  'bad_request',
+  'forbidden',
+  'unknown_minion',
+  'stale_inventory',
+]);
 
 const WARN_EVERY_MS = 1000;
 

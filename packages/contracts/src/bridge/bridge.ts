@@ -46,6 +46,8 @@ export const zBridgeRequest = z.strictObject({
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest,
+  /** The digest from `POST /inventories`. Unless the stored inventory matches, the reply is `stale_inventory`. */
+  inventory: z.string().min(1).max(64).optional(),
   /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
   /** The master's Unix time in milliseconds. Required in sealed requests. */
@@ -70,6 +72,7 @@ export const BRIDGE_ERROR_CODES = [
   'kms_unavailable',
   'kms_refused',
   'internal',
+  'stale_inventory',
 ] as const;
 export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
 

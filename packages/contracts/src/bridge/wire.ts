@@ -24,11 +24,12 @@ const REPLY_KEYS = 6;
 export function writeBridgeRequest(request: BridgeRequest): string {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
+  const digest = request.inventory === undefined ? '' : `"inventory":${canonicalText(request.inventory)},`;
   const isToRegister = register === undefined ? '' : `"register":${register},`;
   const sentAt = sent_at_ms === undefined ? '' : `"sent_at_ms":${sent_at_ms},`;
   const trace = traceparent === undefined ? '' : `"traceparent":${canonicalText(traceparent)},`;
   return (
-    `{"event":"${event}","master":${canonicalText(master)},"minion_id":${canonicalText(minion_id)},` +
+    `{"event":"${event}",${digest}"master":${canonicalText(master)},"minion_id":${canonicalText(minion_id)},` +
     `"pillarenv":${canonicalText(pillarenv)},${isToRegister}${sentAt}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
   );
 }
@@ -44,8 +45,9 @@ function plainRequest(tree: Value): BridgeRequest | undefined {
   const isTraced = 'traceparent' in tree;
   const saysRegister = 'register' in tree;
   const isDated = 'sent_at_ms' in tree;
-  if (!hasKeys(tree, REQUEST_KEYS + Number(isTraced) + Number(saysRegister) + Number(isDated)))
-    return undefined;
+  const hasDigest = 'inventory' in tree;
+  const optional = Number(isTraced) + Number(saysRegister) + Number(isDated) + Number(hasDigest);
+  if (!hasKeys(tree, REQUEST_KEYS + optional)) return undefined;
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
   const isPlain =
     v === 1n &&
@@ -54,6 +56,7 @@ function plainRequest(tree: Value): BridgeRequest | undefined {
     (!isDated || isIntFrom(sent_at_ms, 0)) &&
     isText(token, 1, 8192) &&
     (!isTraced || isText(traceparent, 0, 64)) &&
+    (!hasDigest || isText(tree.inventory, 1, 64)) &&
     (!saysRegister || typeof register === 'boolean') &&
     zMasterId.safeParse(master).success &&
     zMinionId.safeParse(minion_id).success &&

@@ -57,6 +57,8 @@ export const zInventoryView = z.strictObject({
   clock: int(),
   etag: z.string(),
 });
+/** A master sends `digest` with each pillar request, to make sure that this inventory is still the stored one. */
+export const zInventoryStored = zInventoryView.extend({ digest: z.string().optional() });
 export const zInventoryPage = pageOf(zInventoryView);
 
 export const zInventoryQuery = z.strictObject({
@@ -75,7 +77,7 @@ export const INVENTORY_OPERATIONS = [
     scope: 'target',
     query: z.strictObject({ only_new: z.enum(['true', 'false'], 'must be true or false').optional() }),
     body: zInventory,
-    answer: zInventoryView,
+    answer: zInventoryStored,
     status: 201,
     otherStatus: 200,
     fields: {

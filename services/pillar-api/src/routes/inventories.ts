@@ -9,7 +9,7 @@ import {
   zInventoryFacts,
   type zInventoryView,
 } from '@colonnade/contracts';
-import type { InventoryRecord } from '@colonnade/estate-store';
+import { digestInventory, type InventoryRecord } from '@colonnade/estate-store';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
@@ -65,7 +65,10 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
           events: [inventoryEvent('minion.inventory-received', { master, id, facts, state })],
         });
         const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };
-        const view = viewInventory({ ...record, ...received, tick: clock.tick }, clock.incarnation);
+        const view = {
+          ...viewInventory({ ...record, ...received, tick: clock.tick }, clock.incarnation),
+          digest: digestInventory(record),
+        };
         if (before !== undefined) return { status: 200, body: view };
         return { body: view, location: `${minionPath(record)}/inventory` };
       }),

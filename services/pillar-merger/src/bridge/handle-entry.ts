@@ -135,10 +135,10 @@ async function answerInTime(
   const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
   if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
-  const { token, master, minion_id: minionId, pillarenv, register } = request;
+  const { token, master, minion_id: minionId, pillarenv, register, inventory } = request;
   const call = startCall(budgetMs);
   return await within(
-    deps.answer({ token, master, minionId, pillarenv, register, receivedAtMs }, call, reservation),
+    deps.answer({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
     budgetMs + GUARD_MS,
     outOfTime,
   );

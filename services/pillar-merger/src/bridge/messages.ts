@@ -171,6 +171,7 @@ const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   bus_unavailable: 'unavailable',
   redis_unavailable: 'unavailable',
   value_invalid: 'bad_request',
+  precondition_failed: 'stale_inventory',
   rate_limited: 'overloaded',
   misconfigured: 'unavailable',
   key_not_configured: 'kms_refused',
