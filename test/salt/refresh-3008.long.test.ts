@@ -179,6 +179,29 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.ok(!`${text}${await readSaltLogs(salt)}`.includes(String(first)));
   });
 
+  test('a schedule that a refresh removed during an outage returns by itself', async () => {
+    const beat = { function: 'test.true', hours: 1n, run_on_start: false };
+    const untilScheduled = (isWanted: boolean) =>
+      waitFor(
+        `the schedule to ${isWanted ? 'appear' : 'disappear'}`,
+        async () => {
+          const { code, text } = await salt.salt('schedule.list');
+          return code === 0 && text.includes('test.true') === isWanted;
+        },
+        { limitMs: 180_000, everyMs: 3000 },
+      );
+    await estate.pillar(ofMinion(WEB), 'schedule', { beat });
+    await untilScheduled(true);
+    const [merger] = world.stack.mergers;
+    await merger?.kill('SIGTERM');
+    await salt.salt('saltutil.refresh_pillar');
+    await untilScheduled(false);
+    await merger?.restart();
+    await untilScheduled(true);
+    const marks = path.join(salt.dir, 'master', 'cache', 'colonnade-marks');
+    await waitFor('the mark to go', async () => (await readdir(marks)).length === 0, { limitMs: 180_000 });
+  });
+
   soakTest('the package survives a sync, on the master and on a masterless minion', async () => {
     await checkSync(salt, async () => {
       assert.match((await salt.saltCall('pillar.get', 'own', 'unmask=True')).text, /of web/u);

@@ -24,6 +24,7 @@ class Engine(ModuleCase):
         exec(importlib.machinery.SourceFileLoader("engine", str(ENGINE)).get_code("engine"), self.module.__dict__)
         self.module.__opts__ = self.opts()
         self.module._publish = lambda minions: self.calls.append(minions)
+        self.module._start_threads = lambda *_: None
         self.module.log.addHandler(self.log)
         self.module.log.setLevel("DEBUG")
         self.module.log.propagate = False
@@ -145,6 +146,16 @@ class Engine(ModuleCase):
         with own.admin() as client:
             client.xadd(STREAM, {"data": '{"minions":["web-1"]}'})
         wait_for(lambda: self.calls == [["web-1"]], "the call")
+
+    def test_retries_wait_for_a_merger(self):
+        retries = types.SimpleNamespace(turn=lambda: self.calls.append("turn"))
+        opts = {"colonnade": self.options()}
+        self.module._retry(opts, retries)
+        self.assertEqual(self.calls, [])
+        with self.redis.admin() as client:
+            client.set("colonnade:bridge:alive", "1")
+        self.module._retry(opts, retries)
+        self.assertEqual(self.calls, ["turn"])
 
     def test_wrong_options_are_told_and_end_nothing(self):
         class Ended(Exception):

@@ -5,6 +5,7 @@ from unittest import mock
 
 from colonnade_salt.lib import inventory
 from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.marks import Marks
 from fake_merger import FakeMerger
 from support import MASTER, ModuleCase
 
@@ -14,10 +15,20 @@ GRAINS = {"saltversion": "3007", "os": "Debian", "roles": "web", "ipv4": ["127.0
 class Inventories(ModuleCase):
     def setUp(self):
         super().setUp()
-        self.merger = FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}).__enter__()
+        self.refusals = []
+        self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
         self.addCleanup(self.merger.__exit__)
-        self.send = mock.patch.object(inventory, "send_inventory").start()
+        self.send = mock.patch.object(inventory, "send_inventory", return_value="d1").start()
         self.addCleanup(mock.patch.stopall)
+
+    def answer(self, request, entry):
+        return {"$error": self.refusals.pop(0)} if self.refusals else {}
+
+    def digests(self):
+        return [request.get("inventory") for _, request in self.merger.requests]
+
+    def causes(self):
+        return [mark.cause for mark in Marks(self.cachedir).read_all()]
 
     def ask(self, grains=GRAINS, **opts):
         self.compile(opts={"grains": grains, **opts}, inventory_token_file="t", inventory_grains=["site"])
@@ -34,6 +45,41 @@ class Inventories(ModuleCase):
         facts = self.send.call_args.args[2]
         self.assertEqual((facts["os"], facts["roles"], facts["ips"]), ({"name": "Debian"}, ["web"], ["192.0.2.7"]))
         self.assertEqual(facts["properties"], {"grains": {"os": "Debian", "roles": "web", "site": "dmz"}})
+
+    def test_a_stale_inventory_is_sent_again(self):
+        for ask in (self.ask, self.ask_over_ssh):
+            ask()
+            self.refusals = ["stale_inventory"]
+            ask()
+            ask()
+        self.assertEqual((self.digests(), self.send.call_count, self.causes()), (["d1"] * 8, 4, []))
+
+    def test_a_stale_inventory_that_cannot_be_sent_leaves_a_mark_and_is_compared_again(self):
+        self.ask()
+        self.refusals, self.send.side_effect = ["stale_inventory"], ApiError("pillar-api did not answer")
+        self.ask()
+        self.ask()
+        self.assertEqual((self.digests(), self.causes()), (["d1", "d1", None, "d1"], ["stale_inventory"]))
+
+    def test_an_inventory_that_stays_stale_is_resent_only_once(self):
+        self.refusals = ["stale_inventory"] * 2
+        self.ask()
+        self.assertEqual((self.digests(), self.causes()), (["d1", "d1", None], ["stale_inventory"]))
+
+    def test_older_servers_are_asked_without_a_digest(self):
+        self.refusals = ["bad_request"]
+        self.ask()
+        self.send.return_value = None
+        with mock.patch.object(inventory, "RESEND_AFTER_S", -1):
+            self.ask()
+        self.assertEqual((self.digests(), self.causes()), (["d1", None, None], []))
+
+    def test_the_mark_says_why_an_inventory_was_not_stored(self):
+        for status, cause in ((401, "inventory_token"), (409, "inventory_refused"), (None, "inventory_unavailable")):
+            self.send.side_effect = ApiError("refused", status)
+            with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+                self.ask()
+            self.assertEqual(self.causes(), [cause])
 
     def test_looking_sends_nothing(self):
         pathlib.Path(self.cachedir, "minions").mkdir()

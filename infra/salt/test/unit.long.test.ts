@@ -29,6 +29,7 @@ const runs = [
         'test_inventory',
         'test_output',
         'test_plain',
+        'test_retries',
         'test_single_file',
         'test_task_tokens',
         'test_transport',

@@ -4,7 +4,10 @@ Engine that refreshes the pillar of each minion whose data has changed in Colonn
 It reads this master's refresh stream on the Redis bridge, using the external pillar's connection options, and publishes
 ``saltutil.refresh_pillar`` to the listed minions in batches, pausing between them. Its position in the stream is saved
 in the master's cachedir only after publishing, so every entry is handled at least once; an extra refresh is harmless.
-The engine never writes to Redis, so each master in a failover group reads the stream independently.
+The engine never changes the stream, so each master in a failover group reads it independently.
+
+It also retries minions that missed a pillar, and reports to Colonnade. Each job has its own thread, because waiting for
+minions that are offline must not delay a refresh, and a long refresh must not delay a report.
 """
 
 import hashlib
@@ -15,19 +18,25 @@ import pathlib
 import random
 import re
 import runpy
+import threading
 import time
+from collections.abc import Callable
 
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
+from colonnade_salt.lib.connection import connected
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.options import given_options, read_options
 from colonnade_salt.lib.redis_client import import_redis, pool_for, translate
+from colonnade_salt.lib.retries import Retries
 
 log = logging.getLogger(__name__)
 
 FUNCTION = "saltutil.refresh_pillar"
+ALIVE_KEY = "colonnade:bridge:alive"
 ENTRIES = 100
 FIRST_PAUSE_S, LAST_PAUSE_S = 1, 30
+RETRY_EVERY_S = 5
 _ID = re.compile(r"(\d{1,20})-(\d{1,20})\Z")
 
 
@@ -45,14 +54,28 @@ def start(batch=100, splay_ms=2000, max_age_s=3600):
             log.critical("Colonnade: the refresh engine stopped: option %s must be from %d to %d", name, low, high)
             while True:
                 time.sleep(3600)
+    _start_threads(batch, splay_ms / 1000)
+    _repeat("refresh pillars", lambda: turn(batch, splay_ms / 1000, max_age_s), 0)
+
+
+def _start_threads(batch: int, splay_s: float) -> None:
+    # Salt's __opts__ can be a proxy that works only in the thread that Salt started.
+    opts = __opts__.value() if hasattr(__opts__, "value") else __opts__
+    retries = Retries(opts, lambda minions, function: _run_job(opts, minions, function), batch, splay_s)
+    for job in (("retry pillars", lambda: _retry(opts, retries), RETRY_EVERY_S),):
+        threading.Thread(target=_repeat, args=job, daemon=True).start()
+
+
+def _repeat(what: str, work: Callable[[], None], every_s: float) -> None:
     pause = FIRST_PAUSE_S
     while True:
         try:
-            turn(batch, splay_ms / 1000, max_age_s)
+            work()
             pause = FIRST_PAUSE_S
+            time.sleep(every_s)
         except Exception as error:
-            log.error("Colonnade: the engine cannot refresh pillars, and will try again: %s", _describe(error))
-            time.sleep(pause)
+            log.error("Colonnade: the engine cannot %s, and will try again: %s", what, _describe(error))
+            time.sleep(max(pause, every_s))
             pause = min(2 * pause, LAST_PAUSE_S)
 
 
@@ -69,6 +92,19 @@ def turn(batch, splay_s, max_age_s):
     if entries:
         _refresh(_minions_of(entries, now_ms - max_age_s * 1000), batch, splay_s)
         cursor.move(entries[-1][0])
+
+
+def _retry(opts: dict, retries: Retries) -> None:
+    """Retry only while a merger is alive, because every probe would fail without one."""
+    conf = read_options(opts, (), given_options(opts))
+    redis = import_redis()
+    try:
+        with connected(redis, conf, time.monotonic() + conf["budget_ms"] / 1000) as call:
+            is_alive = call("EXISTS", ALIVE_KEY) == b"1"
+    except Exception as error:
+        raise translate(redis, error) from None
+    if is_alive:
+        retries.turn()
 
 
 def _describe(error):
@@ -89,7 +125,7 @@ def _read(client, conf, cursor):
         cursor.move("0-0")
     answer = client.execute_command("XREAD", "COUNT", ENTRIES, "BLOCK", conf["budget_ms"], "STREAMS", key, cursor.last)
     if not answer:
-        if not client.execute_command("EXISTS", "colonnade:bridge:alive"):
+        if not client.execute_command("EXISTS", ALIVE_KEY):
             # No merger uses this server. After a failover, a new connection leads to the one that they do use.
             client.connection_pool.disconnect()
         return [], 0
@@ -164,6 +200,13 @@ def _refresh(minions, batch, splay_s):
         some = minions[begin : begin + batch]
         _publish(some)
         log.info("Colonnade: requested a pillar refresh on %d minion(s)", len(some))
+
+
+def _run_job(opts: dict, minions: list[str], function: str) -> dict[str, object]:
+    import salt.client
+
+    with salt.client.get_local_client(mopts=opts) as client:
+        return client.cmd(minions, function, tgt_type="list")
 
 
 def _publish(minions):

@@ -28,6 +28,8 @@ MERGER_CODES = frozenset(
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
+# A merger sends this only if the request has a digest. The module handles it, so it never reaches a minion.
+STALE_INVENTORY = "stale_inventory"
 # These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
 _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
@@ -115,6 +117,8 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if conf.get("register") is False:
         # Send this field only when necessary, because older mergers reject it.
         request["register"] = False
+    if "inventory_digest" in conf:
+        request["inventory"] = conf["inventory_digest"]
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:
@@ -165,7 +169,7 @@ def _unmarked(marked, entry):
 def _refusal(error, entry):
     error = error if isinstance(error, dict) else {}
     code, message = error.get("code"), error.get("message")
-    if code not in MERGER_CODES:
+    if code not in MERGER_CODES and code != STALE_INVENTORY:
         return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
     return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 

@@ -14,11 +14,8 @@ import salt.utils.minions
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.files import unreadable
-from colonnade_salt.lib.inventory import facts_of, send_inventory
+from colonnade_salt.lib.inventory import FAULTS_OF_ONE_MINION, facts_of, send_inventory
 from colonnade_salt.lib.options import required_options
-
-# pillar-api answers 409 if a protection holds the inventory.
-_FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
 
 
 def accepted_minions(opts, glob="*"):
@@ -74,7 +71,7 @@ def send_inventories(opts, glob, hosts=None, cached=False):
         try:
             send_inventory(options, minion, facts_of(grains[minion], options))
         except ApiError as error:
-            if error.status not in _FAULTS_OF_ONE_MINION:
+            if error.status not in FAULTS_OF_ONE_MINION:
                 raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
             failed[minion] = error.problem.get("detail", str(error))
     return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}

@@ -20,8 +20,10 @@ log = logging.getLogger(__name__)
 STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
 STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
 MAX_ITEMS = 64
-# Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
+# Resend unchanged inventories this often, for hooks, and for servers that don't compare digests.
 RESEND_AFTER_S = 86_400
+# pillar-api answers 409 if a protection holds the inventory.
+FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
 # The note of a salt-ssh host whose inventory Colonnade did not replace.
 _KEPT = "kept"
 _KEPT_WARNING = (
@@ -71,42 +73,41 @@ def _is_reachable(text):
 
 
 def send_inventory(options, minion, facts, only_new=False):
-    """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
+    """Send one inventory and return pillar-api's digest of it, if any. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     query = {"only_new": "true"} if only_new else None
-    call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    stored = call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    return stored.get("digest") if isinstance(stored, dict) else None
 
 
 def send_for_minion(opts, options, minion, deadline):
     """
-    Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
+    Return the inventory of a minion that is requesting its pillar, after sending it if it has changed.
 
     Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
     """
-    grains = opts.get("grains") or {}
-    # A runner's grains are synthetic or come from a cache.
-    if opts.get("__cli") != "salt-run" and "saltversion" in grains:
-        note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
-        _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
+    inventory = Inventory(opts, options, minion, "colonnade-inventories")
+    inventory.send_if_changed(deadline)
+    return inventory
 
 
-def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
+def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> "Inventory | None":
     """
     Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
 
-    Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
+    Returns None if Colonnade lacks the host's grains. It must not be registered then, or it would be kept without them.
     """
     # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
-    note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
-    facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
+    inventory = Inventory(opts, options, host, "colonnade-ssh-inventories")
+    noted = inventory.note.read()
     if noted not in (None, _KEPT):
-        _send_if_changed(note, options, host, facts, deadline)
-        return True
+        inventory.send_if_changed(deadline)
+        return inventory
     try:
-        _send_in_time(options, host, facts, deadline, only_new=True)
+        inventory.send(deadline, only_new=True)
     except (ApiError, ColonnadeError) as error:
         if error.code == "already_exists":
-            note.write(_KEPT)
+            inventory.note.write(_KEPT)
             log.warning(_KEPT_WARNING, host, host)
         elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
             log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
@@ -114,31 +115,58 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
             log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
         else:
             raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-        return False
-    note.write(_digest(facts))
-    return True
+        return None
+    return inventory
 
 
-def _send_if_changed(note, options, minion, facts, deadline):
-    noted = note.read()
-    is_known = noted == _digest(facts)
-    if is_known and note.is_recent():
-        return
-    if noted and not is_known:
-        # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
-        note.write("")
-    try:
-        _send_in_time(options, minion, facts, deadline)
-    except (ApiError, ColonnadeError) as error:
-        if not is_known:
-            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-        log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
-    note.write(_digest(facts))
+class Inventory:
+    """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
+
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str) -> None:
+        self.note = _Note(opts["cachedir"], folder, options["master"], minion)
+        self.digest = ""
+        self._options, self._minion = options, minion
+        self._facts = facts_of(opts.get("grains") or {}, options)
+
+    def send_if_changed(self, deadline: float) -> None:
+        noted = self.note.read() or ""
+        sent, _, digest = noted.partition(" ")
+        if sent == _digest(self._facts):
+            self.digest = digest
+            if not self.note.is_recent() and not self.resend(deadline):
+                # Wait another day, so that an outage doesn't slow down every request.
+                self.note.write(noted)
+            return
+        if noted:
+            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
+            self.note.write("")
+        try:
+            self.send(deadline)
+        except (ApiError, ColonnadeError) as error:
+            raise ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error)) from None
+
+    def resend(self, deadline: float) -> bool:
+        """Send unchanged facts again, and return whether they were stored."""
+        try:
+            self.send(deadline)
+        except (ApiError, ColonnadeError) as error:
+            log.warning("Colonnade: minion %r: %s", self._minion, _why_not_stored(error))
+            return False
+        return True
+
+    def send(self, deadline: float, **how: bool) -> None:
+        # Leave half of the budget for the pillar.
+        halfway = (time.monotonic() + deadline) / 2
+        self.digest = in_time(lambda: send_inventory(self._options, self._minion, self._facts, **how), halfway) or ""
+        self.note.write(f"{_digest(self._facts)} {self.digest}".rstrip())
 
 
-def _send_in_time(options, minion, facts, deadline, **how):
-    # Leave half of the budget for the pillar.
-    in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
+def _cause_of(error: ApiError | ColonnadeError) -> str:
+    if isinstance(error, ColonnadeError):
+        return "inventory_token" if error.code == "misconfigured" else "inventory_unavailable"
+    if error.status in (401, 403):
+        return "inventory_token"
+    return "inventory_refused" if error.status in FAULTS_OF_ONE_MINION else "inventory_unavailable"
 
 
 def _why_not_stored(error):
@@ -146,7 +174,7 @@ def _why_not_stored(error):
 
 
 class _Note:
-    """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
+    """A file in Salt's cache with our digest of the last inventory sent, and pillar-api's. It is safe to lose."""
 
     def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
         self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))

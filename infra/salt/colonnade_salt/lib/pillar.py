@@ -9,12 +9,14 @@ import logging
 import os
 import re
 import time
+from collections.abc import Callable
 
 from colonnade_salt.lib.breaker import Breaker
-from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
+from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
-from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
 
@@ -38,11 +40,12 @@ def pillar_of(opts, minion_id, args, kwargs):
     except Exception as error:  # The message could contain anything, so it must not reach a minion.
         failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
+    _mark(opts, minion_id, failure.cause)
     raise ColonnadeError(failure.code) from None
 
 
-def _fetch(opts, minion_id, args, kwargs):
-    is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
+def _fetch(given_opts, minion_id, args, kwargs):
+    opts, is_ssh = given_opts, _is_ssh(given_opts)
     if is_ssh:
         # salt-ssh mixes in the options that the host reports, which must not configure this module.
         opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
@@ -54,18 +57,26 @@ def _fetch(opts, minion_id, args, kwargs):
     breaker = Breaker(opts, conf)
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
-    conf["register"] = _may_register(opts, minion_id)
+    conf["register"] = may_register(opts, minion_id)
+    inventory = None
     if is_ssh and "inventory_token_file" in conf:
-        conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
-    elif conf["register"] and "inventory_token_file" in conf:
-        send_for_minion(opts, conf, minion_id, deadline)
+        inventory = send_for_ssh_host(opts, conf, minion_id, deadline)
+        conf["register"] = inventory is not None
+    elif conf["register"] and "inventory_token_file" in conf and _is_from_minion(opts):
+        inventory = send_for_minion(opts, conf, minion_id, deadline)
+    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
     try:
-        reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
+        reply, is_stale = _ask_with_inventory(
+            lambda **more: ask(redis, {**conf, **more}, minion_id, pillarenv, deadline), inventory, deadline
+        )
     except ColonnadeError as error:
         if error.code in _TRIPS or error.code in MERGER_CODES:
             breaker.record(error.code not in _TRIPS)
         raise
     breaker.record(True)
+    if is_stale:
+        log.warning("Colonnade: the pillar of minion %r may not match its grains", minion_id)
+        _mark(given_opts, minion_id, STALE_INVENTORY)
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
@@ -75,7 +86,48 @@ def _fetch(opts, minion_id, args, kwargs):
     return result
 
 
-def _may_register(opts, minion_id):
+def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline: float) -> tuple[dict, bool]:
+    """
+    Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
+
+    Returns the reply, and whether it is known to come from the wrong inventory all the same.
+    """
+    was_resent = False
+    while inventory is not None and inventory.digest:
+        try:
+            return request(inventory_digest=inventory.digest), False
+        except ColonnadeError as error:
+            # Mergers up to 0.5 reject the digest as an unknown field.
+            if error.code == "bad_request":
+                break
+            if error.code != STALE_INVENTORY:
+                raise
+        if was_resent or not inventory.resend(deadline):
+            return request(), True
+        was_resent = True
+    return request(), False
+
+
+def _mark(opts: dict, minion_id: str, cause: str) -> None:
+    """Leave a mark for the engine, if an accepted minion asked for the kind of pillar that it keeps in memory."""
+    try:
+        is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
+        if _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id):
+            Marks(opts["cachedir"]).write(minion_id, cause)
+    except Exception as error:  # The minion must still get the request's own error.
+        log.error("Colonnade: minion %r will not be retried: %s", minion_id, describe_unexpected(error))
+
+
+def _is_ssh(opts: dict) -> bool:
+    return "_ssh_version" in opts and "__master_opts__" in opts
+
+
+def _is_from_minion(opts: dict) -> bool:
+    """A runner's grains are synthetic or come from a cache."""
+    return opts.get("__cli") != "salt-run" and "saltversion" in (opts.get("grains") or {})
+
+
+def may_register(opts, minion_id):
     """
     Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
 

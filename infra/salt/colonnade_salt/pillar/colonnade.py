@@ -393,6 +393,8 @@ MERGER_CODES = frozenset(
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
+# A merger sends this only if the request has a digest. The module handles it, so it never reaches a minion.
+STALE_INVENTORY = "stale_inventory"
 # These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
 _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
@@ -480,6 +482,8 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if conf.get("register") is False:
         # Send this field only when necessary, because older mergers reject it.
         request["register"] = False
+    if "inventory_digest" in conf:
+        request["inventory"] = conf["inventory_digest"]
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:
@@ -530,7 +534,7 @@ def _unmarked(marked, entry):
 def _refusal(error, entry):
     error = error if isinstance(error, dict) else {}
     code, message = error.get("code"), error.get("message")
-    if code not in MERGER_CODES:
+    if code not in MERGER_CODES and code != STALE_INVENTORY:
         return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
     return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 
@@ -694,10 +698,12 @@ _COPIES["colonnade_salt.lib.errors"] = r'''
 class ColonnadeError(Exception):
     """An error that is safe to show to a minion. The message is only ``COLONNADE_<CODE>``; ``detail`` is logged."""
 
-    def __init__(self, code, detail=""):
+    def __init__(self, code, detail="", cause=None):
         super().__init__("COLONNADE_" + code.upper())
         self.code = code
         self.detail = detail
+        # The code in the minion's mark, which can be more specific than the one that the minion sees.
+        self.cause = cause or code
 
 
 def misconfigured(what):
@@ -957,11 +963,8 @@ import salt.utils.minions
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.files import unreadable
-from colonnade_salt.lib.inventory import facts_of, send_inventory
+from colonnade_salt.lib.inventory import FAULTS_OF_ONE_MINION, facts_of, send_inventory
 from colonnade_salt.lib.options import required_options
-
-# pillar-api answers 409 if a protection holds the inventory.
-_FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
 
 
 def accepted_minions(opts, glob="*"):
@@ -1017,7 +1020,7 @@ def send_inventories(opts, glob, hosts=None, cached=False):
         try:
             send_inventory(options, minion, facts_of(grains[minion], options))
         except ApiError as error:
-            if error.status not in _FAULTS_OF_ONE_MINION:
+            if error.status not in FAULTS_OF_ONE_MINION:
                 raise ApiError(f"the inventory of {minion} was not stored: {error.with_detail()}") from None
             failed[minion] = error.problem.get("detail", str(error))
     return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
@@ -1073,8 +1076,10 @@ log = logging.getLogger(__name__)
 STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
 STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
 MAX_ITEMS = 64
-# Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
+# Resend unchanged inventories this often, for hooks, and for servers that don't compare digests.
 RESEND_AFTER_S = 86_400
+# pillar-api answers 409 if a protection holds the inventory.
+FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
 # The note of a salt-ssh host whose inventory Colonnade did not replace.
 _KEPT = "kept"
 _KEPT_WARNING = (
@@ -1124,42 +1129,41 @@ def _is_reachable(text):
 
 
 def send_inventory(options, minion, facts, only_new=False):
-    """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
+    """Send one inventory and return pillar-api's digest of it, if any. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     query = {"only_new": "true"} if only_new else None
-    call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    stored = call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    return stored.get("digest") if isinstance(stored, dict) else None
 
 
 def send_for_minion(opts, options, minion, deadline):
     """
-    Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
+    Return the inventory of a minion that is requesting its pillar, after sending it if it has changed.
 
     Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
     """
-    grains = opts.get("grains") or {}
-    # A runner's grains are synthetic or come from a cache.
-    if opts.get("__cli") != "salt-run" and "saltversion" in grains:
-        note = _Note(opts["cachedir"], "colonnade-inventories", options["master"], minion)
-        _send_if_changed(note, options, minion, facts_of(grains, options), deadline)
+    inventory = Inventory(opts, options, minion, "colonnade-inventories")
+    inventory.send_if_changed(deadline)
+    return inventory
 
 
-def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> bool:
+def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> "Inventory | None":
     """
     Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
 
-    Returns whether Colonnade has the host's grains. Only then may it be registered, or it would be kept without them.
+    Returns None if Colonnade lacks the host's grains. It must not be registered then, or it would be kept without them.
     """
     # salt-ssh often runs as root, and must not create a folder that the master's own user needs.
-    note = _Note(opts["cachedir"], "colonnade-ssh-inventories", options["master"], host)
-    facts, noted = facts_of(opts.get("grains") or {}, options), note.read()
+    inventory = Inventory(opts, options, host, "colonnade-ssh-inventories")
+    noted = inventory.note.read()
     if noted not in (None, _KEPT):
-        _send_if_changed(note, options, host, facts, deadline)
-        return True
+        inventory.send_if_changed(deadline)
+        return inventory
     try:
-        _send_in_time(options, host, facts, deadline, only_new=True)
+        inventory.send(deadline, only_new=True)
     except (ApiError, ColonnadeError) as error:
         if error.code == "already_exists":
-            note.write(_KEPT)
+            inventory.note.write(_KEPT)
             log.warning(_KEPT_WARNING, host, host)
         elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
             log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
@@ -1167,31 +1171,58 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
             log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
         else:
             raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-        return False
-    note.write(_digest(facts))
-    return True
+        return None
+    return inventory
 
 
-def _send_if_changed(note, options, minion, facts, deadline):
-    noted = note.read()
-    is_known = noted == _digest(facts)
-    if is_known and note.is_recent():
-        return
-    if noted and not is_known:
-        # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
-        note.write("")
-    try:
-        _send_in_time(options, minion, facts, deadline)
-    except (ApiError, ColonnadeError) as error:
-        if not is_known:
-            raise ColonnadeError("unavailable", _why_not_stored(error)) from None
-        log.warning("Colonnade: minion %r: %s", minion, _why_not_stored(error))
-    note.write(_digest(facts))
+class Inventory:
+    """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
+
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str) -> None:
+        self.note = _Note(opts["cachedir"], folder, options["master"], minion)
+        self.digest = ""
+        self._options, self._minion = options, minion
+        self._facts = facts_of(opts.get("grains") or {}, options)
+
+    def send_if_changed(self, deadline: float) -> None:
+        noted = self.note.read() or ""
+        sent, _, digest = noted.partition(" ")
+        if sent == _digest(self._facts):
+            self.digest = digest
+            if not self.note.is_recent() and not self.resend(deadline):
+                # Wait another day, so that an outage doesn't slow down every request.
+                self.note.write(noted)
+            return
+        if noted:
+            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
+            self.note.write("")
+        try:
+            self.send(deadline)
+        except (ApiError, ColonnadeError) as error:
+            raise ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error)) from None
+
+    def resend(self, deadline: float) -> bool:
+        """Send unchanged facts again, and return whether they were stored."""
+        try:
+            self.send(deadline)
+        except (ApiError, ColonnadeError) as error:
+            log.warning("Colonnade: minion %r: %s", self._minion, _why_not_stored(error))
+            return False
+        return True
+
+    def send(self, deadline: float, **how: bool) -> None:
+        # Leave half of the budget for the pillar.
+        halfway = (time.monotonic() + deadline) / 2
+        self.digest = in_time(lambda: send_inventory(self._options, self._minion, self._facts, **how), halfway) or ""
+        self.note.write(f"{_digest(self._facts)} {self.digest}".rstrip())
 
 
-def _send_in_time(options, minion, facts, deadline, **how):
-    # Leave half of the budget for the pillar.
-    in_time(lambda: send_inventory(options, minion, facts, **how), (time.monotonic() + deadline) / 2)
+def _cause_of(error: ApiError | ColonnadeError) -> str:
+    if isinstance(error, ColonnadeError):
+        return "inventory_token" if error.code == "misconfigured" else "inventory_unavailable"
+    if error.status in (401, 403):
+        return "inventory_token"
+    return "inventory_refused" if error.status in FAULTS_OF_ONE_MINION else "inventory_unavailable"
 
 
 def _why_not_stored(error):
@@ -1199,7 +1230,7 @@ def _why_not_stored(error):
 
 
 class _Note:
-    """A file in Salt's cache with the digest of the inventory that was last sent. It is safe to lose."""
+    """A file in Salt's cache with our digest of the last inventory sent, and pillar-api's. It is safe to lose."""
 
     def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
         self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
@@ -1222,6 +1253,90 @@ class _Note:
 
 def _digest(value):
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
+'''
+
+
+# === lib/marks.py =====================================================================================================
+_COPIES["colonnade_salt.lib.marks"] = r'''
+"""
+Remembers which minions did not get their pillar, so that the engine can retry and report them.
+
+Each minion has at most one mark, a small file in Salt's cache. A later success doesn't remove it, because only a
+refresh replaces the pillar that the minion keeps in memory.
+"""
+
+import contextlib
+import hashlib
+import json
+import logging
+import os
+import pathlib
+import threading
+import time
+from typing import NamedTuple
+
+log = logging.getLogger(__name__)
+
+
+class Mark(NamedTuple):
+    """A minion's latest failure. ``at_ms`` is this host's time since the epoch, and ``cause`` is a fixed code."""
+
+    minion: str
+    at_ms: int
+    cause: str
+
+
+class Marks:
+    """The marks of one Salt master, which its workers write and its engine removes. Methods raise ``OSError``."""
+
+    def __init__(self, cachedir: str) -> None:
+        self._folder = pathlib.Path(cachedir, "colonnade-marks")
+
+    def write(self, minion: str, cause: str) -> None:
+        self._folder.mkdir(mode=0o700, exist_ok=True)
+        scratch = self._scratch()
+        scratch.write_text(json.dumps(Mark(minion, int(time.time() * 1000), cause)._asdict()), encoding="ascii")
+        scratch.replace(self._file(minion))
+
+    def read(self, minion: str) -> Mark | None:
+        return _read(self._file(minion))
+
+    def read_all(self) -> list[Mark]:
+        """Return every mark, sorted by minion."""
+        try:
+            files = [file for file in self._folder.iterdir() if file.suffix == ".json"]
+        except FileNotFoundError:
+            return []
+        return sorted(mark for mark in map(_read, files) if mark is not None)
+
+    def remove(self, mark: Mark) -> None:
+        """Remove the mark, unless a newer failure has replaced it."""
+        file, taken = self._file(mark.minion), self._scratch()
+        with contextlib.suppress(FileNotFoundError):
+            # Move the file before reading it, because a worker may replace it at any moment.
+            file.replace(taken)
+            if _read(taken) == mark:
+                taken.unlink()
+            else:
+                taken.replace(file)
+
+    def _file(self, minion: str) -> pathlib.Path:
+        return self._folder / f"{hashlib.sha256(json.dumps(minion).encode()).hexdigest()}.json"
+
+    def _scratch(self) -> pathlib.Path:
+        return self._folder / f"{os.getpid()}-{threading.get_ident()}.tmp"
+
+
+def _read(file: pathlib.Path) -> Mark | None:
+    try:
+        found = json.loads(file.read_bytes())
+        return Mark(str(found["minion"]), int(found["at_ms"]), str(found["cause"]))
+    except FileNotFoundError:
+        return None
+    except (ValueError, KeyError, TypeError):
+        log.warning("Colonnade: removed the damaged mark %s; run saltutil.refresh_pillar", file)
+        file.unlink(missing_ok=True)
+        return None
 '''
 
 
@@ -1625,12 +1740,14 @@ import logging
 import os
 import re
 import time
+from collections.abc import Callable
 
 from colonnade_salt.lib.breaker import Breaker
-from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
+from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
-from colonnade_salt.lib.inventory import send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
 
@@ -1654,11 +1771,12 @@ def pillar_of(opts, minion_id, args, kwargs):
     except Exception as error:  # The message could contain anything, so it must not reach a minion.
         failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
+    _mark(opts, minion_id, failure.cause)
     raise ColonnadeError(failure.code) from None
 
 
-def _fetch(opts, minion_id, args, kwargs):
-    is_ssh = "_ssh_version" in opts and "__master_opts__" in opts
+def _fetch(given_opts, minion_id, args, kwargs):
+    opts, is_ssh = given_opts, _is_ssh(given_opts)
     if is_ssh:
         # salt-ssh mixes in the options that the host reports, which must not configure this module.
         opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
@@ -1670,18 +1788,26 @@ def _fetch(opts, minion_id, args, kwargs):
     breaker = Breaker(opts, conf)
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
-    conf["register"] = _may_register(opts, minion_id)
+    conf["register"] = may_register(opts, minion_id)
+    inventory = None
     if is_ssh and "inventory_token_file" in conf:
-        conf["register"] = send_for_ssh_host(opts, conf, minion_id, deadline)
-    elif conf["register"] and "inventory_token_file" in conf:
-        send_for_minion(opts, conf, minion_id, deadline)
+        inventory = send_for_ssh_host(opts, conf, minion_id, deadline)
+        conf["register"] = inventory is not None
+    elif conf["register"] and "inventory_token_file" in conf and _is_from_minion(opts):
+        inventory = send_for_minion(opts, conf, minion_id, deadline)
+    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
     try:
-        reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
+        reply, is_stale = _ask_with_inventory(
+            lambda **more: ask(redis, {**conf, **more}, minion_id, pillarenv, deadline), inventory, deadline
+        )
     except ColonnadeError as error:
         if error.code in _TRIPS or error.code in MERGER_CODES:
             breaker.record(error.code not in _TRIPS)
         raise
     breaker.record(True)
+    if is_stale:
+        log.warning("Colonnade: the pillar of minion %r may not match its grains", minion_id)
+        _mark(given_opts, minion_id, STALE_INVENTORY)
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
@@ -1691,7 +1817,48 @@ def _fetch(opts, minion_id, args, kwargs):
     return result
 
 
-def _may_register(opts, minion_id):
+def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline: float) -> tuple[dict, bool]:
+    """
+    Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
+
+    Returns the reply, and whether it is known to come from the wrong inventory all the same.
+    """
+    was_resent = False
+    while inventory is not None and inventory.digest:
+        try:
+            return request(inventory_digest=inventory.digest), False
+        except ColonnadeError as error:
+            # Mergers up to 0.5 reject the digest as an unknown field.
+            if error.code == "bad_request":
+                break
+            if error.code != STALE_INVENTORY:
+                raise
+        if was_resent or not inventory.resend(deadline):
+            return request(), True
+        was_resent = True
+    return request(), False
+
+
+def _mark(opts: dict, minion_id: str, cause: str) -> None:
+    """Leave a mark for the engine, if an accepted minion asked for the kind of pillar that it keeps in memory."""
+    try:
+        is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
+        if _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id):
+            Marks(opts["cachedir"]).write(minion_id, cause)
+    except Exception as error:  # The minion must still get the request's own error.
+        log.error("Colonnade: minion %r will not be retried: %s", minion_id, describe_unexpected(error))
+
+
+def _is_ssh(opts: dict) -> bool:
+    return "_ssh_version" in opts and "__master_opts__" in opts
+
+
+def _is_from_minion(opts: dict) -> bool:
+    """A runner's grains are synthetic or come from a cache."""
+    return opts.get("__cli") != "salt-run" and "saltversion" in (opts.get("grains") or {})
+
+
+def may_register(opts, minion_id):
     """
     Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
 
@@ -1941,6 +2108,148 @@ def translate(redis, error):
             f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
         )
     return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")
+'''
+
+
+# === lib/retries.py ===================================================================================================
+_COPIES["colonnade_salt.lib.retries"] = r'''
+"""
+Gets a pillar to the minions whose request failed, or whose refresh was lost.
+
+A refresh that fails replaces the pillar in a minion's memory with an error, which removes its schedule. So each minion
+is probed first with ``pillar.ls``, which compiles its pillar but changes nothing, and returns no values.
+"""
+
+import dataclasses
+import logging
+import random
+import time
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from colonnade_salt.lib.marks import Mark, Marks
+from colonnade_salt.lib.options import MARKER
+from colonnade_salt.lib.pillar import may_register
+
+log = logging.getLogger(__name__)
+
+FIRST_PAUSE_S, LAST_PAUSE_S = 10, 3600
+SAMPLE_EVERY_S = 60
+# Read the marks again after this many batches, so that new failures don't wait for minions that are offline.
+BATCHES_PER_TURN = 5
+_BEHIND = "behind"
+# When one minion recovers from these, that says nothing about the others.
+_OF_ONE_MINION = frozenset(["bad_request", "forbidden", "inventory_refused", "too_large", "unknown_minion"])
+
+# Runs a Salt function on minions, and returns the results of those that responded.
+RunJob = Callable[[list[str], str], dict[str, object]]
+
+
+@dataclasses.dataclass
+class _Attempt:
+    mark: Mark
+    at: float
+    pause_s: float
+
+
+class Retries:
+    """Only the marks are stored, so every minion is tried again at once after a restart."""
+
+    def __init__(self, opts: dict[str, Any], run_job: RunJob, batch: int, splay_s: float) -> None:
+        self._opts, self._run_job, self._batch, self._splay_s = opts, run_job, batch, splay_s
+        self._marks = Marks(opts["cachedir"])
+        self._behind: set[str] = set()
+        self._attempts: dict[tuple[str, str], _Attempt] = {}
+        self._sampled_at = time.monotonic()
+
+    def add_behind(self, minions: Iterable[str]) -> None:
+        """Queue minions that missed a refresh. Another thread may call this."""
+        self._behind.update(minions)
+
+    def turn(self) -> None:
+        """Retry the minions that are due."""
+        now = time.monotonic()
+        self._attempts = {key: last for key, last in self._attempts.items() if now - last.at < 2 * LAST_PAUSE_S}
+        marks = self._read_marks()
+        due = sorted(filter(self._is_due, marks), key=self._pause_of)[: BATCHES_PER_TURN * self._batch]
+        samples = self._take_samples(marks)
+        chosen = samples + due + self._take_behind({mark.minion for mark in marks})
+        for begin in range(0, len(chosen), self._batch):
+            if begin > 0:
+                time.sleep(random.uniform(0, self._splay_s))
+            ended = {mark.cause for mark in self._retry(chosen[begin : begin + self._batch]) if mark in samples}
+            self._end_pauses(ended)
+
+    def _read_marks(self) -> list[Mark]:
+        kept = []
+        for mark in self._marks.read_all():
+            if may_register(self._opts, mark.minion):
+                kept.append(mark)
+            else:
+                self._marks.remove(mark)
+        return kept
+
+    def _take_samples(self, marks: list[Mark]) -> list[Mark]:
+        """Choose one waiting minion for each cause, so that the end of a long outage is noticed within a minute."""
+        if time.monotonic() - self._sampled_at < SAMPLE_EVERY_S:
+            return []
+        self._sampled_at = time.monotonic()
+        waiting = [mark for mark in marks if mark.cause not in _OF_ONE_MINION and not self._is_due(mark)]
+        # A minion whose mark hasn't changed since it was probed is offline.
+        online = [mark for mark in waiting if mark != self._attempts[_key(mark)].mark]
+        online.sort(key=lambda mark: self._attempts[_key(mark)].at, reverse=True)
+        return list({mark.cause: mark for mark in online}.values())
+
+    def _take_behind(self, marked: set[str]) -> list[Mark]:
+        taken: list[Mark] = []
+        while self._behind and len(taken) < self._batch:
+            mark = Mark(self._behind.pop(), 0, _BEHIND)
+            if mark.minion not in marked and self._is_due(mark) and may_register(self._opts, mark.minion):
+                taken.append(mark)
+        return taken
+
+    def _retry(self, marks: list[Mark]) -> list[Mark]:
+        """Return the marks of the minions that were refreshed."""
+        names = self._run_job([mark.minion for mark in marks], "pillar.ls")
+        for mark in marks:
+            pause_s = min(max(2 * self._pause_of(mark), FIRST_PAUSE_S), LAST_PAUSE_S)
+            self._attempts[_key(mark)] = _Attempt(mark, time.monotonic(), pause_s)
+        # A pillar that was compiled from a stale inventory has no errors, but leaves a new mark.
+        ready = [one for one in marks if _is_whole(names.get(one.minion)) and self._is_latest(one)]
+        if not ready:
+            return []
+        results = self._run_job([mark.minion for mark in ready], "saltutil.refresh_pillar")
+        refreshed = [mark for mark in ready if results.get(mark.minion) is True]
+        for mark in refreshed:
+            # Keep backing off from a minion that stays behind despite a refresh.
+            if mark.cause != _BEHIND:
+                self._marks.remove(mark)
+                self._attempts[_key(mark)].pause_s = FIRST_PAUSE_S
+        log.info("Colonnade: refreshed %d minion(s) that had missed a pillar", len(refreshed))
+        return refreshed
+
+    def _end_pauses(self, causes: set[str]) -> None:
+        if causes:
+            self._attempts = {key: last for key, last in self._attempts.items() if last.mark.cause not in causes}
+
+    def _is_latest(self, mark: Mark) -> bool:
+        return self._marks.read(mark.minion) in (mark, None)
+
+    def _is_due(self, mark: Mark) -> bool:
+        last = self._attempts.get(_key(mark))
+        return last is None or time.monotonic() - last.at >= last.pause_s
+
+    def _pause_of(self, mark: Mark) -> float:
+        last = self._attempts.get(_key(mark))
+        return last.pause_s if last else 0
+
+
+def _key(mark: Mark) -> tuple[str, str]:
+    return mark.minion, mark.cause
+
+
+def _is_whole(names: object) -> bool:
+    return isinstance(names, list) and MARKER in names and "_errors" not in names
 '''
 
 

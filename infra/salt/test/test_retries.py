@@ -1,0 +1,122 @@
+"""The marks that failed requests leave, and the retries that remove them. Salt's jobs call the real module."""
+
+import pathlib
+import types
+from unittest import mock
+
+from fake_merger import FakeMerger
+from support import MASTER, ModuleCase
+
+from colonnade_salt.lib import retries
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.marks import Marks
+
+PROBE, REFRESH = "pillar.ls", "saltutil.refresh_pillar"
+
+
+class Retrying(ModuleCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.answer = {"$error": "overloaded"}
+        merger = FakeMerger(self.redis.connection(), MASTER, lambda *_: self.answer).__enter__()
+        self.addCleanup(merger.__exit__)
+        self.keys = pathlib.Path(self.cachedir, "minions")
+        self.keys.mkdir()
+        for minion in "abc":
+            (self.keys / minion).touch()
+        self.opts = {"cachedir": self.cachedir, "pki_dir": self.cachedir, "grains": {"saltversion": "3008"}}
+        self.now, self.jobs, self.offline, self.before = 0, [], set(), {}
+        clock = types.SimpleNamespace(monotonic=lambda: self.now, time=lambda: self.now, sleep=lambda _: None)
+        for module in ("retries", "marks"):
+            mock.patch(f"colonnade_salt.lib.{module}.time", clock).start()
+        self.addCleanup(mock.patch.stopall)
+        self.marks = Marks(self.cachedir)
+        self.retries = retries.Retries(self.opts, self.run_job, 2, 0)
+
+    def ask(self, minion: str, **opts: object) -> list[str]:
+        try:
+            return list(self.compile(minion, {**self.opts, **opts}))
+        except ColonnadeError:
+            return ["_errors"]
+
+    def run_job(self, minions: list[str], function: str) -> dict:
+        self.jobs.append((function, minions))
+        self.before.get(function, lambda: None)()
+        names = {minion: self.ask(minion) for minion in minions if minion not in self.offline}
+        return names if function == PROBE else dict.fromkeys(names, True)
+
+    def wait(self, seconds: int, behind: str = "") -> None:
+        for _ in range(seconds // 5):
+            self.now += 5
+            self.retries.add_behind(behind)
+            self.retries.turn()
+
+    def marked(self) -> list[str]:
+        return [mark.minion for mark in self.marks.read_all()]
+
+    def test_only_an_accepted_minions_own_failure_leaves_a_mark(self) -> None:
+        self.ask("stranger")
+        self.ask("a", pillarenv="task:1")
+        self.ask("a", grains={"fqdn": "a"})
+        self.ask("a", **{"__cli": "salt-run"})
+        self.ask("a", _ssh_version=(9, 2), __master_opts__=self.opts)
+        self.ask("b")
+        self.refuse("COLONNADE_MISCONFIGURED", "c", self.opts, master=None)
+        self.answer = {}
+        self.ask("a")
+        self.assertEqual(self.marks.read_all(), [("b", 0, "overloaded"), ("c", 0, "misconfigured")])
+
+    def test_a_mark_that_cannot_be_written_changes_no_error(self) -> None:
+        pathlib.Path(self.cachedir, "colonnade-marks").touch()
+        self.refuse("COLONNADE_OVERLOADED", "a", self.opts)
+        self.assertIn("'a' will not be retried", self.logged())
+
+    def test_minions_are_probed_and_refreshed_in_batches_after_a_restart(self) -> None:
+        for minion in "abc":
+            self.ask(minion)
+        self.answer = {}
+        self.retries = retries.Retries(self.opts, self.run_job, 2, 0)
+        self.wait(120)
+        self.assertEqual(self.jobs, [(PROBE, ["a", "b"]), (REFRESH, ["a", "b"]), (PROBE, ["c"]), (REFRESH, ["c"])])
+        self.assertEqual(self.marked(), [])
+
+    def test_a_lasting_failure_backs_off_to_an_hour_and_never_refreshes(self) -> None:
+        self.answer = {"$error": "bad_request"}
+        self.ask("a")
+        self.wait(4 * 3600)
+        self.assertEqual(self.jobs, [(PROBE, ["a"])] * 12)
+
+    def test_the_end_of_a_long_outage_is_noticed_despite_offline_minions(self) -> None:
+        for minion in "abc":
+            self.ask(minion)
+        self.offline = {"a"}
+        self.wait(1800)
+        self.answer = {}
+        self.wait(70)
+        self.assertEqual(self.marked(), ["a"])
+
+    def test_a_refresh_that_fails_or_is_not_confirmed_keeps_the_mark(self) -> None:
+        self.ask("a")
+        for accident in (lambda: self.answer.update({"$error": "overloaded"}), lambda: self.offline.add("a")):
+            self.answer, self.jobs, self.before = {}, [], {REFRESH: accident}
+            self.wait(10)
+            self.assertEqual((self.jobs, self.marked()), ([(PROBE, ["a"]), (REFRESH, ["a"])], ["a"]))
+
+    def test_a_pillar_from_a_stale_inventory_is_not_delivered(self) -> None:
+        self.ask("a")
+        self.answer, self.before = {}, {PROBE: lambda: self.marks.write("a", "stale_inventory")}
+        self.wait(60)
+        self.assertEqual({function for function, _ in self.jobs}, {PROBE})
+
+    def test_damaged_marks_and_those_without_a_key_are_dropped(self) -> None:
+        self.ask("a")
+        (self.keys / "a").unlink()
+        folder = pathlib.Path(self.cachedir, "colonnade-marks")
+        (folder / "empty.json").touch()
+        self.wait(5, behind="a")
+        self.assertEqual((self.jobs, list(folder.iterdir())), ([], []))
+
+    def test_a_minion_that_stays_behind_is_refreshed_less_and_less_often(self) -> None:
+        self.answer = {}
+        self.wait(600, behind="a")
+        self.assertEqual(self.jobs, [(PROBE, ["a"]), (REFRESH, ["a"])] * 6)
