@@ -37,6 +37,7 @@ ALIVE_KEY = "colonnade:bridge:alive"
 ENTRIES = 100
 FIRST_PAUSE_S, LAST_PAUSE_S = 1, 30
 RETRY_EVERY_S = 5
+JOB_LIMIT_S = 90
 _ID = re.compile(r"(\d{1,20})-(\d{1,20})\Z")
 
 
@@ -203,10 +204,19 @@ def _refresh(minions, batch, splay_s):
 
 
 def _run_job(opts: dict, minions: list[str], function: str) -> dict[str, object]:
+    """Return the results that arrive in time. Salt itself waits for as long as any minion claims to be busy."""
     import salt.client
 
+    results, deadline = {}, time.monotonic() + JOB_LIMIT_S
     with salt.client.get_local_client(mopts=opts) as client:
-        return client.cmd(minions, function, tgt_type="list")
+        for returned in client.cmd_iter_no_block(minions, function, tgt_type="list"):
+            if returned:
+                results.update({minion: one.get("ret") for minion, one in returned.items()})
+            elif time.monotonic() > deadline:
+                break
+            else:
+                time.sleep(0.1)
+    return results
 
 
 def _publish(minions):
