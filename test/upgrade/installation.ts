@@ -61,6 +61,7 @@ export async function startInstallation(
   return {
     system,
     replicas,
+    redis,
     balancer,
     clientOf,
     upgradeNats: () => upgradeNats(nats, secrets),

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import { generatedCases } from '../../support/generated-cases.ts';
+import { watchHealth } from '../../support/health.ts';
+import { skipWithoutSalt } from '../../support/python.ts';
+import { createRandom } from '../../support/random.ts';
+import { seed } from '../../support/seed.ts';
+import { skipWithout } from '../../support/servers.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { type Fleet, type Minion, PATIENTLY, startFleet } from './fleet.ts';
+import { SITES } from './sites.ts';
+
+const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
+const PARTS = ['merger', 'api', 'kms', 'redis'] as const;
+const ROUNDS = generatedCases(24, PARTS.length);
+
+describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout: 1_800_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  const random = createRandom(seed);
+  let fleet: Fleet;
+  let born = 0;
+
+  const anyMinion = () => random.pick(fleet.minions());
+  const anywhere = (id: string): Minion => ({ id, site: random.pick(SITES), host: random.pick(fleet.hosts) });
+  const newMinion = () => anywhere(`web-${++born}`);
+  const serve = async (minion: Minion) => assert.equal((await fleet.boot(minion))._errors, undefined);
+
+  async function during(part: (typeof PARTS)[number], work: () => Promise<void>): Promise<void> {
+    const server = part === 'merger' ? fleet.stack.mergers[0] : fleet.stack[part];
+    fleet.story.push(`${part} stops`);
+    await server?.kill('SIGTERM');
+    await work().finally(() => server?.restart());
+    fleet.story.push(`${part} is back`);
+  }
+
+  async function live(steps: number, down?: (typeof PARTS)[number]): Promise<void> {
+    // Without pillar-api, a master can't replace the other one's inventory, so only a retry can correct the pillar.
+    const boot = (minion: Minion) => fleet.boot(minion, { mayBeStale: down === 'api' });
+    const replace = async (old: Minion, next: Minion) => {
+      await fleet.remove(old, down === 'api' || random.chance(0.3) ? 'Salt' : 'both');
+      await boot(next);
+    };
+    const events = [
+      (one: Minion) => boot(one),
+      (one: Minion) => boot(anywhere(one.id)),
+      (one: Minion) => boot({ ...one, host: random.pick(fleet.hosts) }),
+      (one: Minion) => replace(one, one),
+      (one: Minion) => replace(one, newMinion()),
+      ...(down === 'api' ? [] : [(one: Minion) => fleet.write(one.site)]),
+    ];
+    for (let step = 0; step < steps; step++) await random.pick(events)(anyMinion());
+  }
+
+  before(async () => {
+    fleet = await startFleet(owned);
+    for (let count = 0; count < generatedCases(6, 2); count++)
+      for (const host of fleet.hosts) {
+        const minion = { ...newMinion(), host };
+        await waitFor('a first pillar', async () => !(await fleet.boot(minion))._errors, PATIENTLY);
+      }
+  });
+  after(() => owned.disposeAsync());
+
+  for (const name of ['plain', 'sealed'] as const) {
+    test(`a rebuilt host gets its site's secret from its first ${name} request`, async () => {
+      const minion = { ...anyMinion(), host: fleet[name] };
+      await serve(minion);
+      await fleet.remove(minion, 'both');
+      await serve(minion);
+    });
+
+    test(`a ${name} request follows its own grains, although the other master sent different ones`, async () => {
+      const minion = { ...newMinion(), site: 'ber', host: fleet[name] };
+      await serve(minion);
+      await serve({ ...minion, site: 'ams', host: name === 'plain' ? fleet.sealed : fleet.plain });
+      await serve(minion);
+    });
+  }
+
+  test('pillars that were lost in an outage return, although the masters restart', async () => {
+    await during('merger', async () => {
+      for (const minion of fleet.minions()) assert.ok((await fleet.boot(minion))._errors);
+      for (const host of fleet.hosts) await host.restart();
+    });
+    await fleet.settle();
+  });
+
+  test('every minion ends up with the right pillar after changes and outages', async () => {
+    for (let round = 0; round < ROUNDS; round++) {
+      const part = PARTS[round] ?? random.pick(PARTS);
+      await live(8);
+      await during(part, () => live(5, part));
+      await fleet.settle();
+    }
+  });
+
+  test('lost refreshes are repaired', async () => {
+    for (const host of fleet.hosts) await host.loseRefreshes(true);
+    for (const site of SITES) await fleet.write(site);
+    const areBehind = async () => {
+      const { value } = await fleet.api.call('GET', '/minions?state=behind');
+      const { items } = value as { items: { id: string }[] };
+      return items.some(({ id }) => fleet.minions().some((minion) => minion.id === id));
+    };
+    await waitFor('minions to be behind', areBehind, PATIENTLY);
+    await fleet.skip(11 * 60);
+    await fleet.settle();
+    for (const host of fleet.hosts) await host.loseRefreshes(false);
+  });
+
+  test("a master with an identity recovers from a day's outage", async () => {
+    await during('api', async () => {
+      await fleet.skip(86_400);
+      const { _errors } = await fleet.boot({ ...anyMinion(), host: fleet.sealed });
+      assert.deepEqual(_errors, ['COLONNADE_MISCONFIGURED']);
+    });
+    await fleet.settle();
+  });
+
+  test('health names a new host that gets no pillar because of a wrong inventory token', async () => {
+    const { plain, stack } = fleet;
+    await writeFile(plain.inventoryTokenFile, 'wrong');
+    assert.ok((await fleet.boot({ id: 'unlucky', site: 'ber', host: plain }))._errors);
+    const { lines } = watchHealth(stack.api.url, stack.secrets.adminToken);
+    await waitFor('health to name it', async () => (await lines()).includes('unlucky'), PATIENTLY);
+  });
+});

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { admitMaster, registerMaster } from '@colonnade/embedded';
+import { CHECKOUT, untilReady } from '../../faults/cluster/replicas.ts';
+import { skipWithoutSalt } from '../../support/python.ts';
+import { skipWithout } from '../../support/servers.ts';
+import { tempDir } from '../../support/temp.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { startInstallation } from '../../upgrade/installation.ts';
+import { installRelease, RELEASES } from '../../upgrade/release.ts';
+import { PATIENTLY } from './fleet.ts';
+import { startMasterHost } from './master-host.ts';
+import { createSites, SITES, secretOf } from './sites.ts';
+
+const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
+
+test("this module and 0.5's work with every mix of pillar-api and mergers", {
+  skip,
+  timeout: 900_000,
+}, async () => {
+  await using owner = new AsyncDisposableStack();
+  const release = await installRelease(RELEASES['0.5']);
+  const dir = owner.use(await tempDir('fleet-upgrade')).path;
+  const storeUrl = `sqlite://${dir}/estate/estate.sqlite`;
+  const { system, replicas, redis, select } = await startInstallation({ dir, release, storeUrl }, owner);
+  const api = system.directApi;
+  const credentials = await registerMaster(api, 'm1', []);
+  await admitMaster(redis, credentials);
+  await createSites(api);
+  const servers = {
+    api,
+    apiUrl: String(replicas.get('pillar-api-1')?.url),
+    redisPort: redis.port,
+    credentials,
+  };
+  const old = owner.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
+  const current = owner.use(await startMasterHost(path.join(dir, 'current'), servers));
+  for (const host of [old, current]) await host.acceptKey(host.name, 'key');
+  const processesOf = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
+
+  // Retries need nothing from the servers.
+  for (const merger of processesOf('pillar-merger')) await merger.kill('SIGTERM');
+  assert.ok((await current.connect(current.name, 'ber'))._errors);
+  for (const merger of processesOf('pillar-merger')) await merger.restart();
+  await waitFor('a retry', async () => (await current.held(current.name)).vpn, PATIENTLY);
+
+  for (const version of [CHECKOUT, release])
+    for (const service of ['pillar-api', 'pillar-merger']) {
+      await select(version);
+      for (const replica of processesOf(service)) await replica.restart();
+      await untilReady([...replicas.values()]);
+      // The first request of each round uses the note from the round before.
+      for (const host of [old, current])
+        for (const site of [...SITES, 'ber'])
+          assert.equal((await host.connect(host.name, site)).vpn, secretOf(site), host.log());
+    }
+});
