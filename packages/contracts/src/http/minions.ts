@@ -38,6 +38,14 @@ const zMinionStatus = z.strictObject({
   lacks_generation: z.string().optional(),
   /** The generation in which its latest policies were vetoed or did not compile. */
   rejected_by_generation: z.string().optional(),
+  /** The time of its last request or, if none is known, when Colonnade began to wait for one. */
+  unseen_since: zTime.optional(),
+  /** Set once every host of its master that listed its Salt key has reported that the key is no longer accepted. */
+  key_gone_since: zTime.optional(),
+  /** When a host of its master last reported a different Salt key for it. */
+  key_changed_at: zTime.optional(),
+  /** Set while nothing is heard from its master, in which case the other fields may be out of date. */
+  master_silent_since: zTime.optional(),
 });
 export type MinionStatus = z.infer<typeof zMinionStatus>;
 
@@ -48,6 +56,13 @@ export const zMinionPage = pageOf(zMinionWithStatus);
 const STATE = `(?:${MINION_STATES.join('|')})`;
 const STATE_FIELD = `Only minions in one of these states, separated by commas: ${MINION_STATES.map((one) => `\`${one}\``).join(', ')}. A short or empty page can still have a \`next_cursor\`.`;
 
+const FILTER_FIELDS = {
+  state: STATE_FIELD,
+  gone: '`true` for only the minions whose Salt key is gone, or `false` to leave them out.',
+  rekeyed: '`true` for only the minions whose Salt key has changed, or `false` to leave them out.',
+  unseen_s: 'Only minions that have made no request for at least this many seconds.',
+};
+
 export const zMinionQuery = z.strictObject({
   collection: zCollectionId.optional(),
   state: z
@@ -56,6 +71,12 @@ export const zMinionQuery = z.strictObject({
       new RegExp(`^${STATE}(?:,${STATE})*$`, 'u'),
       `must be one or more of ${MINION_STATES.join(', ')}, separated by commas`,
     )
+    .optional(),
+  gone: z.enum(['true', 'false']).optional(),
+  rekeyed: z.enum(['true', 'false']).optional(),
+  unseen_s: z
+    .string()
+    .regex(/^[0-9]{1,10}$/u, 'must be a whole number of seconds')
     .optional(),
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),
@@ -128,7 +149,7 @@ export const MINION_OPERATIONS = [
     fields: {
       search: 'Only minions whose ID contains this string, ignoring ASCII case.',
       master: 'Only minions of this master.',
-      state: STATE_FIELD,
+      ...FILTER_FIELDS,
     },
     example: { query: { search: 'web' } },
   }),
@@ -138,7 +159,7 @@ export const MINION_OPERATIONS = [
     scope: 'target',
     query: zMinionQuery,
     answer: zMinionPage,
-    fields: { state: STATE_FIELD },
+    fields: FILTER_FIELDS,
     example: { params: { master: 'salt-west' }, query: { collection: 'web' } },
   }),
   operation('GET /masters/:master/minions/:id', {
