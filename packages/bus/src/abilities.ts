@@ -6,6 +6,8 @@ export const ABILITIES = {
   markers: '1',
   /** The service reports what became of each minion's requests and policies. */
   outcomes: '1',
+  /** The service takes the reports of masters. */
+  reports: '1',
   /** The service understands the rule operator `like` and a default merge strategy. */
   matching: '1',
 } as const;

@@ -24,6 +24,7 @@ export type * from './port-keys.ts';
 export type { StateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type { RecordsWithHistory, State } from './records/former.ts';
+export { type HostReport, type MasterHosts, readHosts } from './records/master-hosts.ts';
 export type { MinionStateRow, ReportRow } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export { deferredOf, type Proposed, readProposed, writeProposed } from './records/proposed.ts';

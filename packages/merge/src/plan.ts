@@ -56,10 +56,7 @@ export function planMerge(
   const master = view.master(request.master);
   const minion = view.minion(request.master, request.minionId);
   const tree = view.tree();
-  if (master === undefined) throw new ColonnadeError('unknown_master', 'the master is not registered');
-  if (request.tokenId !== undefined && !master.tokenIds.includes(request.tokenId)) {
-    throw new ColonnadeError('unauthorized', 'the token was revoked');
-  }
+  requireMaster(master, request.tokenId);
   if (minion === undefined) return { kind: 'unknown_minion', onUnknownMinion: master.onUnknownMinion };
   const listed = policy === 'trust' ? undefined : master.envs;
   const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, listed);
@@ -73,4 +70,14 @@ export function planMerge(
   }
   const collections = withAncestors(minion.collections, tree);
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
+}
+
+/** @throws ColonnadeError `unknown_master`, or `unauthorized` if the master no longer lists the token */
+export function requireMaster(
+  master: { tokenIds: readonly string[] } | undefined,
+  tokenId: string | undefined,
+): asserts master {
+  if (master === undefined) throw new ColonnadeError('unknown_master', 'the master is not registered');
+  if (tokenId !== undefined && !master.tokenIds.includes(tokenId))
+    throw new ColonnadeError('unauthorized', 'the token was revoked');
 }

@@ -276,7 +276,13 @@ export async function createPillarApi(
     withReadiness(health, createOwnVitals(config, store, events.countRequests, generator.lastPass)),
     signInSetup.issuerFaults,
   );
-  const busRoutes = [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
+  const busRoutes = [
+    register,
+    generate,
+    listTouchedRoute(store),
+    totalsRoute(store),
+    ...reportRoutes(store, bus),
+  ];
   served = stack.use(
     await bus.serve({ ...SERVICE, readVitals, fitness, onHandled: events.busHandled }, busRoutes),
   );

@@ -21,6 +21,8 @@ export type Ended = {
   master: string;
   minionId: string;
   pillarenv: string;
+  /** False if the master has no accepted key for the minion. */
+  register?: boolean | undefined;
   durationMs: number;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   error?: ColonnadeError | undefined;
@@ -112,8 +114,8 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
     events.outcome(ended);
     const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
     if (request === undefined || wasAnswered) return;
-    const { minion_id: minionId, pillarenv } = request;
-    outcomes.note({ master: entry.master, minionId, pillarenv, durationMs, code, error, answer });
+    const { minion_id: minionId, pillarenv, register } = request;
+    outcomes.note({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
   };
   return { ...events, outcome };
 }
@@ -140,8 +142,12 @@ function isForTasks(pillarenv: string): boolean {
 function outcomeOf(ended: Ended, at_ms: number): MinionOutcome {
   const { master, minionId: id, code, answer } = ended;
   const pillarenv = clipText(ended.pillarenv, TEXT_CHARS);
-  if (code !== 'ok' || answer === undefined) return { master, id, at_ms, pillarenv, ...failureOf(ended) };
-  return { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };
+  const outcome: MinionOutcome =
+    code !== 'ok' || answer === undefined
+      ? { master, id, at_ms, pillarenv, ...failureOf(ended) }
+      : { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };
+  if (ended.register === false) outcome.is_keyless = true;
+  return outcome;
 }
 
 const OUTAGES: ReadonlySet<BridgeErrorCode> = new Set([

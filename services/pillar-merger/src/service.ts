@@ -43,6 +43,7 @@ import { compilePillars } from './compile.ts';
 import { listConfigWarnings, type MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
+import { createStatusForwarder, type ForwardStatus } from './forward-status.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 import { createOutcomes, notingBridge, notingSaltBox, type Outcomes } from './outcomes.ts';
@@ -168,11 +169,18 @@ type BridgeParts = {
 
 type MergeParts = Omit<BridgeParts, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
 
-function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
+type BridgeAnswering = Answering & { forwardStatus: ForwardStatus };
+
+function createAnswering(config: MergerConfig, parts: MergeParts): BridgeAnswering {
   const mergeDeps = createMergeDeps(config, parts);
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
     answer: (request, call, { reserve }) => answerRewrapped(request, { ...mergeDeps, reserve }, call),
+    forwardStatus: createStatusForwarder({
+      ...mergeDeps,
+      send: (status, call) =>
+        parts.bus.request(estateNoteOutcomes, { outcomes: [], served: [], status }, call),
+    }),
     async recordRefusal(refusal) {
       parts.telemetry.mergeRefused(refusal.code);
       await parts.refusals.record(refusal);
@@ -228,7 +236,7 @@ function redisOf(config: MergerConfig): RedisAddress {
 
 function openBridge(
   config: MergerConfig,
-  answering: Answering,
+  answering: BridgeAnswering,
   {
     reader,
     telemetry,

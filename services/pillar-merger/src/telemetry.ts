@@ -99,6 +99,9 @@ function requestTelemetry(
       else if (TROUBLE.has(code)) logger.warn({ ...facts, err: error }, 'request failed');
       else logger.info(facts, 'request refused');
     },
+    statusFailed(master: string, { code, message: reason }: ColonnadeError) {
+      logger.warn({ code, master, reason }, "master's report failed");
+    },
     claimed({ master, id, deliveries }: Entry) {
       claimed.inc();
       logger.info({ master, entry: id, deliveries }, 'request taken over');

@@ -63,6 +63,11 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
     seal = seal_of(conf)
     request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
+    return _check_pillar(*send_request(redis, conf, seal, request, deadline))
+
+
+def send_request(redis, conf, seal, request: bytes, deadline: float) -> tuple[dict, str]:
+    """Send an encoded request, and return its reply and its id. Raises an error if the merger refused."""
     master = conf["master"]
     try:
         with connected(redis, conf, deadline) as call:
@@ -76,7 +81,7 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise translate(redis, error) from None
     if popped is None:
         raise ColonnadeError("timeout", f"no merger answered request {entry}")
-    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
+    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry), entry
 
 
 def _open_reply(seal, request, reply, entry):
@@ -141,6 +146,10 @@ def _check_reply(data, entry):
         reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
+    return reply
+
+
+def _check_pillar(reply, entry):
     pillar, clock = reply.get("pillar"), reply.get("clock")
     if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")

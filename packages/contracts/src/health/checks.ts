@@ -110,6 +110,22 @@ export const HEALTH_CHECKS = {
     alert: 'MasterIsSilent',
     summary: 'Master @ has stopped requesting pillars.',
   },
+  master_reports: {
+    kind: 'service',
+    needs: ['store'],
+    limits: { silentMs: 300_000, forgottenMs: 7 * DAY_MS },
+    when: 'a master that used to [report](bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
+    alert: 'MasterStoppedReporting',
+    summary: 'Master @ has stopped reporting.',
+  },
+  master_fault: {
+    kind: 'service',
+    needs: ['store'],
+    limits: { recentMs: 300_000 },
+    when: "a host's latest report, within {recentMs}, shows a fault in a master's options, token, identity, inventory token or clock",
+    alert: 'MasterReportsFault',
+    summary: 'Master @ reports that it cannot get pillars.',
+  },
   locked_out: {
     kind: 'service',
     needs: ['vitals', 'store'],

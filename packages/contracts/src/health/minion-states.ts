@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { zMasterStatus, zStatusReply } from '../bridge/status.ts';
 import { int, writeJson } from '../bus/codec.ts';
 import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
@@ -17,7 +18,13 @@ export type MinionFault = (typeof MINION_FAULTS)[number];
 /** Callers must not be able to fill the store. */
 const zText = z.string().max(512);
 const minion = { master: z.string(), id: z.string() };
-const request = { ...minion, at_ms: int(), pillarenv: zText.optional() };
+const request = {
+  ...minion,
+  at_ms: int(),
+  pillarenv: zText.optional(),
+  /** The master has no accepted key for this ID, as when a runner asks about a retired minion. */
+  is_keyless: z.boolean().optional(),
+};
 
 /** How a minion's request ended. `generation` is set if the pillar came from one. */
 const zMinionOutcome = z.union([
@@ -35,8 +42,10 @@ export const estateNoteOutcomes = defineEndpoint({
   request: z.object({
     outcomes: z.array(zMinionOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),
+    /** A master's own report, which is sent by itself. Without one, the response is empty, as 0.5.0 requires. */
+    status: zMasterStatus.optional(),
   }),
-  response: z.strictObject({}),
+  response: zStatusReply,
 });
 
 /** A generation's result for one minion. */

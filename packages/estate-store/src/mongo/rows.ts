@@ -53,7 +53,11 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   collections: { parentId: INDEX.collectionParent },
   minions: { collections: INDEX.minionCollections },
   inventories: { accepted: INDEX.inventoryState },
-  minion_states: { isRejected: INDEX.minionRejected, state: INDEX.minionState },
+  minion_states: {
+    isRejected: INDEX.minionRejected,
+    state: INDEX.minionState,
+    rekeyedAtMs: INDEX.minionRekeyed,
+  },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   proposals: { state: INDEX.proposalState },
   pillars: {

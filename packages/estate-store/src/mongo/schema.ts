@@ -29,6 +29,7 @@ export const INDEX = {
   minionCollections: { collections: 1, master: 1, id: 1 },
   minionState: { state: 1, incarnation: 1, fault: 1, master: 1, id: 1, failed_at: 1 },
   minionRejected: { is_rejected: 1, incarnation: 1, master: 1, id: 1 },
+  minionRekeyed: { rekeyed_at: 1 },
   change: { tick: 1 },
   outbox: { tick: 1, index: 1 },
   answerExpiry: { expires_at: 1 },
@@ -168,6 +169,7 @@ export async function addEvidence(db: Db): Promise<boolean> {
     }
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionState });
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
+    await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRekeyed });
     return true;
   } catch (thrown) {
     if (!isUnauthorized(thrown)) throw thrown;

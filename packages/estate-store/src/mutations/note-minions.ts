@@ -2,11 +2,12 @@ import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { applyOutcome, applyVerdict } from '../rules/minion-state.ts';
+import { applyOutcome, applyVerdict, blankState } from '../rules/minion-state.ts';
 import { minionCursor } from '../rules/page.ts';
+import { noteStatus, type StatusNotes } from './note-status.ts';
 
 /** Evidence about minions. Whatever concerns an unregistered minion or master is ignored. */
-export type MinionNotes = {
+export type MinionNotes = StatusNotes & {
   /** The estate's current clock. */
   clock: Clock;
   nowMs: number;
@@ -23,6 +24,7 @@ export type MinionNotes = {
 export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void> {
   await noteStates(rows, notes);
   await noteMasters(rows, notes);
+  await noteStatus(rows, notes);
   await noteGenerationEnd(rows, notes);
 }
 
@@ -41,7 +43,7 @@ async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
     if (!registered.has(key)) return;
     const found = changed.get(key) ?? stored.get(key);
     const isKnown = found?.incarnation === incarnation;
-    changed.set(key, to(isKnown ? found : { master, id, incarnation, state: 'unknown', isRejected: false }));
+    changed.set(key, to(isKnown ? found : blankState({ master, id }, incarnation, nowMs)));
   };
   for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
   if (generation !== undefined)

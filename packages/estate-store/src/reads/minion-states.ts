@@ -1,12 +1,13 @@
 import type { MinionFault, MinionStateName } from '@colonnade/contracts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
-import type { Where } from '../records/rows.ts';
+import type { Range, Where } from '../records/rows.ts';
 import { minionCursor } from '../rules/page.ts';
 import type { Read } from './records.ts';
 
 /** The selections that have an index. */
 export type StateFilter =
-  | { state: MinionStateName }
+  | { state: MinionStateName; master?: string; id?: Range; changedGeneration?: string }
+  | { rekeyedAtMs: { from: number } }
   | { fault: MinionFault; sinceMs: number }
   | { isRejected: true };
 

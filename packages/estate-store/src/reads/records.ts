@@ -40,6 +40,11 @@ export function createRecordReads(read: Read) {
         const where = { id: { above: 'minions:', below: 'minions;' }, tick: { above: since } };
         return (await rows.find('former', { where })).map(({ was }) => JSON.parse(was));
       }),
+    /** Returns the ID of a master's `n`th minion in a range of IDs, counting from 1. */
+    findNthMinion: (master: string, id: Where[string], n: number) =>
+      read(
+        async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
+      ),
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
     countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
     /**

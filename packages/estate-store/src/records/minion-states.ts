@@ -34,6 +34,12 @@ export type MinionStateRow = {
   acceptedGeneration?: string;
   isRejected: boolean;
   rejectedGeneration?: string;
+  /** When this row was created. Rows from 0.5.0 lack it. */
+  knownAtMs?: number;
+  /** JSON that says which hosts of its master have listed its Salt key. See `applyKey`. */
+  keys?: string;
+  goneAtMs?: number;
+  rekeyedAtMs?: number;
 };
 
 /** When a source last reported. Like `MinionStateRow`, this is evidence. */
@@ -44,6 +50,8 @@ export type ReportRow = {
   /** For a master: when it was first seen, and when it last got a pillar. */
   seenAtMs?: number;
   servedAtMs?: number;
+  /** For a master: `MasterHosts` as JSON. */
+  hosts?: string;
   /** For `generations`: the last one up to which no report is missing. */
   generation?: string;
 };

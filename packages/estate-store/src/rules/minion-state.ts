@@ -1,6 +1,14 @@
 import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
 import type { MinionStateRow } from '../records/minion-states.ts';
 
+export function blankState(
+  { master, id }: { master: string; id: string },
+  incarnation: string,
+  knownAtMs: number,
+): MinionStateRow {
+  return { master, id, incarnation, knownAtMs, state: 'unknown', isRejected: false };
+}
+
 /** Returns the row after a request. The newest request wins, in whatever order the reports arrive. */
 export function applyOutcome(
   row: MinionStateRow,
@@ -11,6 +19,9 @@ export function applyOutcome(
   const askedAtMs = Math.min(outcome.at_ms, nowMs);
   if (row.askedAtMs !== undefined && row.askedAtMs > askedAtMs && row.askedAtMs <= nowMs) return row;
   const asked = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
+  // Other failures can happen before the master's token is checked.
+  const provesKey = !outcome.is_keyless && (!('fault' in outcome) || outcome.fault === 'data');
+  if (provesKey && askedAtMs > (row.goneAtMs ?? askedAtMs)) asked.goneAtMs = undefined;
   if ('fault' in outcome) {
     const { code, reason, pillarenv } = outcome;
     // A mistyped `pillarenv=` leaves the minion's own pillar alone. A misconfigured minion asks for the same one again.

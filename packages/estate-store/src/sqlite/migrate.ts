@@ -46,10 +46,15 @@ export function assumeAddedColumns(db: Db): void {
   const missing = missingIn(db, ADDITIONS);
   for (const table of RECORD_TABLES) {
     const create = missing.find((sql) => sql === ADDITIONS[table]);
-    if (create !== undefined) db.exec(create.replace('CREATE TABLE', 'CREATE TEMP TABLE'));
-    const columns = Object.entries(ADDITIONS)
-      .filter(([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql))
-      .map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
+    const added = Object.entries(ADDITIONS).filter(
+      ([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql),
+    );
+    if (create !== undefined) {
+      db.exec(create.replace('CREATE TABLE', 'CREATE TEMP TABLE'));
+      for (const [, sql] of added) db.exec(sql);
+      continue;
+    }
+    const columns = added.map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
     if (columns.length > 0) db.exec(`CREATE TEMP VIEW ${table} AS SELECT *, ${columns} FROM main.${table}`);
   }
 }

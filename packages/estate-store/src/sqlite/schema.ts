@@ -378,6 +378,13 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
     'CREATE TABLE claims (tick INTEGER NOT NULL, claim TEXT NOT NULL, PRIMARY KEY (tick, claim)) STRICT, WITHOUT ROWID',
   'meta.claimed_tick': 'ALTER TABLE meta ADD COLUMN claimed_tick INTEGER',
   'meta.linked_tick': 'ALTER TABLE meta ADD COLUMN linked_tick INTEGER',
+  'reports.hosts': 'ALTER TABLE reports ADD COLUMN hosts TEXT',
+  'minion_states.known_at_ms': 'ALTER TABLE minion_states ADD COLUMN known_at_ms INTEGER',
+  'minion_states.keys': 'ALTER TABLE minion_states ADD COLUMN keys TEXT',
+  'minion_states.gone_at_ms': 'ALTER TABLE minion_states ADD COLUMN gone_at_ms INTEGER',
+  'minion_states.rekeyed_at_ms': 'ALTER TABLE minion_states ADD COLUMN rekeyed_at_ms INTEGER',
+  rekeyed_minions:
+    'CREATE INDEX rekeyed_minions ON minion_states (incarnation, master, id) WHERE rekeyed_at_ms IS NOT NULL',
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

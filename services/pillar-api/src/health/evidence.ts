@@ -16,8 +16,10 @@ import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
+import { watchSilence } from '../minions/states/silence.ts';
 import type { Events } from '../telemetry.ts';
 import { estimateUnhandled, readBacklogs } from './backlogs.ts';
+import { findHearing } from './hearing.ts';
 import { readHooks } from './hook-problems.ts';
 import { readFleet } from './minion-problems.ts';
 import { expectOptionalServices } from './optional-services.ts';
@@ -76,9 +78,13 @@ export async function collectEvidence(sources: Sources, keep: Keep, call: Call) 
   const { streams, consumers } = intact ?? NO_SURVEY;
   const pinged = services.map(({ name }) => name);
   const runs = (service: string) => (pinged.includes(service) ? intact : undefined);
+  const gap = sources.evidence.gap();
   const [outbox, fleet, subscribers, optional, tls, hooks, backlogs] = await Promise.all([
     read('The store', store.readOutbox(1)),
-    read('The store', readFleet(store, sources.evidence.gap())),
+    read(
+      'The store',
+      keep(watchSilence)(findHearing(survey ?? NO_SURVEY, gap)).then(() => readFleet(store, gap)),
+    ),
     read('The store', examineSubscribers(sources, keep(trackInboxes))),
     read('The store', expectOptionalServices(store, services)),
     runs('tls-rotator') && read('tls-rotator', bus.request(tlsStatus, {}, call)),

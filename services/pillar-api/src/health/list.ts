@@ -14,11 +14,16 @@ import { judgeRootKey } from './judge-root-key.ts';
 import { judgeRotations } from './judge-rotation.ts';
 import { judgeSaltBox, judgeSaltBoxListeners } from './judge-salt-box.ts';
 import { judgeLockedOut } from './locked-out-masters.ts';
+import { judgeMasterFaults } from './master-faults.ts';
+import { judgeMasterReports } from './master-reports.ts';
 import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
 import { judgeOlderMerges } from './older-merges.ts';
+import { rekeyedMinions } from './rekeyed-minions.ts';
 import { judgeSilentMasters } from './silent-masters.ts';
 import { judgeMasterTokens, judgeTokens } from './token-ends.ts';
+import { unlistedKeys } from './unlisted-keys.ts';
 import { unplacedMinions } from './unplaced-minions.ts';
+import { unreadRefreshes } from './unread-refreshes.ts';
 
 const trackReferences = ({ store, references }: Sources) => watchReferences(store, references);
 
@@ -61,6 +66,11 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'minion_states', run: ({ fleet }) => judgeGap(fleet?.gap) },
   { name: 'silent_master', part: 'masters', run: judgeSilentMasters },
   { name: 'locked_out', part: 'masters', run: judgeLockedOut },
+  { name: 'master_fault', part: 'masters', run: judgeMasterFaults },
+  { name: 'master_reports', part: 'masters', run: judgeMasterReports },
+  unlistedKeys,
+  unreadRefreshes,
+  rekeyedMinions,
   { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
   { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
   { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },

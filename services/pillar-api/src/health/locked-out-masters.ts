@@ -1,4 +1,5 @@
 import { type Finding, HEALTH_CHECKS, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import { readHosts } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Seen } from './evidence.ts';
 
@@ -18,6 +19,9 @@ export function judgeLockedOut({ fleet, vitals }: Seen): Finding[] {
     const refusal = newest.get(master);
     const { servedAtMs = 0, seenAtMs = nowMs } = reports[index] ?? {};
     if (refusal === undefined || nowMs - refusal.at_ms > pastMs || nowMs - servedAtMs < servedMs) return [];
+    // A report needs the same password and permissions as a request.
+    const { hosts } = readHosts(reports[index]);
+    if (hosts.length > 0 && hosts.every(({ atMs }) => atMs > refusal.at_ms)) return [];
     // Another merger, with its own clock, may have served the master.
     return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? describeRefusal(refusal) : [];
   });

@@ -13,6 +13,7 @@ import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate
 import { viewTime } from '../estate/view-fields.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions, readClock } from '../minions/states/record.ts';
+import { findSilence } from '../minions/states/silence.ts';
 import { shownState } from '../minions/states/view.ts';
 
 type Fleet = Awaited<ReturnType<typeof readFleet>>;
@@ -36,11 +37,17 @@ export async function readFleet(store: EstateStore, gap: Gap | undefined, nowMs 
     store.getMasterReports(incarnation, masters),
     countStates(store, incarnation, gap !== undefined),
   ]);
+  for (const master of masters.filter((_, index) => findSilence(reports[index], nowMs) !== undefined)) {
+    const count = await store.countMinionStates(incarnation, { state: 'current', master });
+    const doubted = Math.min(count, states.current);
+    states.current -= doubted;
+    states.unknown += doubted;
+  }
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
   // A master only seems silent if its mergers can't report that they have answered it.
   const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const counts = { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) };
-  return { nowMs, tick, masters, reports, counts, gap, isHeard, sample };
+  return { nowMs, incarnation, tick, masters, reports, counts, gap, isHeard, sample };
 }
 
 async function countStates(store: EstateStore, incarnation: string, hasGap: boolean) {

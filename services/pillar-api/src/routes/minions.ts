@@ -17,7 +17,7 @@ import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { REGISTRAR } from '../minions/register-minion.ts';
-import { addStatus, listWithStatus, withoutCause } from '../minions/states/view.ts';
+import { addStatus, listWithStatus, type StatusQuery, withoutCause } from '../minions/states/view.ts';
 import { warnIfUnplaced } from '../minions/unplaced.ts';
 import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
@@ -42,8 +42,8 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       }),
       target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
     });
-  const list = (filter: MinionFilter, state: string | undefined) => (page: ReturnType<typeof pageOptions>) =>
-    listWithStatus(parts, { ...filter, states: state?.split(',') }, page);
+  const list = (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof pageOptions>) =>
+    listWithStatus(parts, { ...filter, query }, page);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
@@ -83,14 +83,14 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       const { master, search, collection } = input.query;
       if (master !== undefined) await requireMaster(estate, master);
       const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return shownTo(input.principal).page(input, input.query, list(filter, input.query.state));
+      return shownTo(input.principal).page(input, input.query, list(filter, input.query));
     }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);
       const { collection } = input.query;
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return shownTo(input.principal).page(input, input.query, list(filter, input.query.state));
+      return shownTo(input.principal).page(input, input.query, list(filter, input.query));
     }),
     implement('GET /masters/:master/minions/:id', async (input) => {
       const answer = await shownTo(input.principal).get(input);

@@ -50,6 +50,7 @@ export type Parts = SignInSetup & {
   changes: Changes;
   config: Pick<
     PillarApiConfig,
+    | 'masterSilenceS'
     | 'compatibility'
     | 'requestsPerMinute'
     | 'requestsBurst'

@@ -24,12 +24,14 @@ type BridgeOptions = Answering & {
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
   openSeal: HandleDeps['openSeal'];
+  forwardStatus: HandleDeps['forwardStatus'];
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
   /** While this is true, the bridge finishes its requests but takes no new ones. */
   standsDown(): boolean;
   events: SessionEvents & {
     outcome(outcome: EntryOutcome): void;
+    statusFailed: HandleDeps['onStatusFailed'];
     claimed(entry: Entry): void;
     redisFault(error: Error): void;
     streamFault(fault: StreamFault): void;
@@ -154,6 +156,8 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Sess
     answer: options.answer,
     recordRefusal: options.recordRefusal,
     openSeal: options.openSeal,
+    forwardStatus: options.forwardStatus,
+    onStatusFailed: options.events.statusFailed,
     nowMs: session.nowMs,
     onOutcome: options.events.outcome,
     async storeReply(reply) {

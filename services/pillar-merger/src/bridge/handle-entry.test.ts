@@ -39,6 +39,8 @@ async function handle(
       budget: createByteBudget(1),
       // Simulates a service that never responds.
       answer: () => new Promise(() => {}),
+      forwardStatus: async () => ({}),
+      onStatusFailed() {},
       recordRefusal: async () => {},
       openSeal: async (_master, json) => ({ json }),
       storeReply: async (reply) => {

@@ -1,6 +1,8 @@
 import {
+  BRIDGE_STATUS_EVENT,
   type BridgeErrorCode,
   type BridgeRequest,
+  type BridgeStatus,
   ColonnadeError,
   startCall,
   toColonnadeError,
@@ -11,9 +13,11 @@ import { inSpan } from '@colonnade/service-kit/spans';
 import type { MergeAnswer } from '../answer-merge.ts';
 import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
 import type { Reservation } from '../byte-budget.ts';
+import { handleStatus, type StatusDeps } from './handle-status.ts';
 import {
   type Entry,
   errorText,
+  findClockFault,
   parseRequest,
   requestBytesOf,
   startOf,
@@ -21,7 +25,7 @@ import {
   toBridgeError,
   ttlOf,
 } from './messages.ts';
-import type { StoredReply, StoreReply } from './replies.ts';
+import type { StoredReply } from './replies.ts';
 import type { Opened, OpenSeal } from './seals.ts';
 
 /** The outcome of one entry. `lost` means that the reply was not stored, although another merger may still answer. */
@@ -37,13 +41,11 @@ export type EntryOutcome = {
   wasAnswered?: boolean;
 };
 
-export type HandleDeps = Answering & {
-  openSeal: OpenSeal;
-  storeReply: StoreReply;
-  /** Returns the current time on Redis's clock. */
-  nowMs: () => number;
-  onOutcome: (outcome: EntryOutcome) => void;
-};
+export type HandleDeps = Answering &
+  StatusDeps & {
+    openSeal: OpenSeal;
+    onOutcome: (outcome: EntryOutcome) => void;
+  };
 
 /** After this many deliveries, the next merger treats a request as poison and answers `internal`. */
 export const MAX_DELIVERIES = 2;
@@ -55,6 +57,7 @@ const KEEP_SLACK_MS = 250;
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
   const read = await readEntry(entry, deps.openSeal);
+  if ('status' in read) return await handleStatus(entry, read, deps);
   const receivedAtMs = performance.timeOrigin + startedMs;
   const attributes = {
     'colonnade.master': entry.master,
@@ -73,17 +76,22 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
   );
 }
 
-/** An entry's request, or the error that prevented reading it. `seal` encrypts the reply to a sealed request. */
+/** An entry's request if it is readable, and any reason to refuse it. `seal` encrypts a sealed request's reply. */
 type ReadEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
 
-async function readEntry(entry: Entry, openSeal: OpenSeal): Promise<ReadEntry> {
+async function readEntry(
+  entry: Entry,
+  openSeal: OpenSeal,
+): Promise<ReadEntry | { status: BridgeStatus; seal: Opened['seal'] }> {
   let opened: Opened | undefined;
   try {
     // Decrypt first, because a master that seals its requests doesn't trust a plain refusal.
     opened = await openSeal(entry.master, requestBytesOf(entry));
     if (entry.deliveries > MAX_DELIVERIES)
       throw new ColonnadeError('internal', 'the request was abandoned after two deliveries');
-    return { request: parseRequest(entry, opened), seal: opened.seal };
+    const [request, { seal }] = [parseRequest(entry, opened.json), opened];
+    if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
+    return { request, seal, fault: seal && findClockFault(request) };
   } catch (fault) {
     return { fault, seal: opened?.seal };
   }
@@ -98,7 +106,7 @@ async function reply(
   using reservation = deps.budget.open();
   let answer: MergeAnswer | undefined;
   const attempt = async (): Promise<string> => {
-    if (request === undefined) throw fault;
+    if (request === undefined || fault !== undefined) throw fault;
     answer = await answerInTime(entry, request, receivedAtMs, reservation, deps);
     const text = successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
     reservation.correct(text.length);

@@ -3,17 +3,18 @@ import {
   BRIDGE_FIELD,
   type BridgeErrorCode,
   type BridgeRequest,
+  type BridgeStatus,
   ColonnadeError,
   type ErrorCode,
   encodeText,
   LIMITS,
   readBridgeRequest,
+  readBridgeStatus,
   zBridgeReply,
 } from '@colonnade/contracts';
 import { currentTraceId } from '@colonnade/service-kit/spans';
 import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
 import type { MergeAnswer } from '../answer-merge.ts';
-import type { Opened } from './seals.ts';
 
 /** One entry of a master's stream, as read from Redis. */
 export type Entry = {
@@ -57,27 +58,25 @@ export function requestBytesOf({ data }: Entry): Buffer {
   return data;
 }
 
-/**
- * @throws ColonnadeError `bad_request`, `expired`, or `forbidden` if the request names a master other than the stream's
- * owner
- */
-export function parseRequest(entry: Entry, { json, seal }: Opened): BridgeRequest {
-  const request = readBridgeRequest(json);
+/** @throws ColonnadeError `bad_request`, or `forbidden` if the request names a master other than the stream's owner */
+export function parseRequest(entry: Entry, json: Buffer): BridgeRequest | BridgeStatus {
+  const request = readBridgeStatus(json) ?? readBridgeRequest(json);
   // Only this master can write to its stream, so the stream's name can be trusted.
   if (request.master !== entry.master)
     throw new ColonnadeError('forbidden', 'the request names another master');
-  if (seal !== undefined) requireRecent(request);
   return request;
 }
 
 /**
- * Rejects an old request, which limits how long a compromised Redis can replay a sealed one. For that reason it uses
- * this host's clock rather than Redis's.
+ * Returns the error for an old request, which limits how long a compromised Redis can replay a sealed one. For that
+ * reason it uses this host's clock rather than Redis's.
  */
-function requireRecent({ sent_at_ms: sentAtMs }: BridgeRequest): void {
-  if (sentAtMs === undefined) throw new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
-  if (Math.abs(Date.now() - sentAtMs) <= LIMITS.bridgeClockDifferenceMs) return;
-  throw new ColonnadeError(
+export function findClockFault({
+  sent_at_ms: sentAtMs,
+}: BridgeRequest | BridgeStatus): ColonnadeError | undefined {
+  if (sentAtMs === undefined) return new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
+  if (Math.abs(Date.now() - sentAtMs) <= LIMITS.bridgeClockDifferenceMs) return undefined;
+  return new ColonnadeError(
     'expired',
     `the request's time differs from the merger's by more than ${LIMITS.bridgeClockDifferenceMs / 1000} s: synchronize the clocks of the master and the mergers`,
   );

@@ -55,6 +55,8 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
       {
         answer: async () => ({ clock: 1, pillar: { value } }),
         budget: createByteBudget(1),
+        forwardStatus: async () => ({}),
+        onStatusFailed() {},
         recordRefusal: async () => {},
         openSeal,
         async storeReply({ text }) {

@@ -1,8 +1,10 @@
-import { type Route, route } from '@colonnade/bus';
+import { type Bus, type Route, route } from '@colonnade/bus';
 import { clipText, estateNoteOutcomes, estateNoteVerdicts, zMinionPath } from '@colonnade/contracts';
 import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
 import { requireSender } from '../../auth/rights.ts';
 import type { Refusal } from '../../http/refusal.ts';
+import { watchRefreshes } from './lost-refreshes.ts';
+import { answerStatus } from './master-status.ts';
 
 const REASON_CHARS = 2048;
 
@@ -22,9 +24,12 @@ export async function noteMinions(
 }
 
 /** The bus endpoints on which mergers and hook-runner report about minions. */
-export function reportRoutes(store: EstateStore): readonly Route[] {
+export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
+  const findLost = watchRefreshes({ store, bus });
   return [
-    route(estateNoteOutcomes, async ({ outcomes, served }) => {
+    route(estateNoteOutcomes, async ({ outcomes, served, status }) => {
+      if (status !== undefined)
+        return await answerStatus({ store, findLost }, status, await readClock(store));
       const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
       await noteMinions(store, { outcomes, masters });
       return {};

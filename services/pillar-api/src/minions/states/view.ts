@@ -6,16 +6,22 @@ import {
   type MinionRecord,
   type MinionStateRow,
   type Page,
+  type ReportRow,
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { viewTime } from '../../estate/view-fields.ts';
 import type { StateEvidence } from './evidence.ts';
+import { findSilence, lastHeardMs } from './silence.ts';
 
 export type StatusParts = {
   estate: Pick<Estate, 'store' | 'incarnation'>;
   evidence: Pick<StateEvidence, 'gap'>;
+  config: { masterSilenceS: number };
 };
 export type WithStatus = MinionRecord & { status: MinionStatus };
+
+/** The query parameters that select minions by their status. */
+export type StatusQuery = { [Name in 'state' | 'gone' | 'rekeyed' | 'unseen_s']?: string | undefined };
 
 /** Caps the pages scanned for one response, in case few minions are in the wanted states. */
 const PAGES = 40;
@@ -26,30 +32,74 @@ export function shownState(state: MinionStateName, hasGap: boolean): MinionState
 }
 
 export async function addStatus(
-  { estate, evidence }: StatusParts,
+  { estate, evidence, config }: StatusParts,
   minions: readonly MinionRecord[],
 ): Promise<WithStatus[]> {
-  const rows = await estate.store.getMinionStates(await estate.incarnation(), minions);
+  const incarnation = await estate.incarnation();
+  const ids = [...new Set(minions.map(({ master }) => master))];
+  const [rows, reports] = await Promise.all([
+    estate.store.getMinionStates(incarnation, minions),
+    estate.store.getMasterReports(incarnation, ids),
+  ]);
+  const masters = new Map(ids.map((id, index) => [id, viewMaster(reports[index], config.masterSilenceS)]));
   const hasGap = evidence.gap() !== undefined;
-  return minions.map((minion, index) => ({ ...minion, status: viewStatus(rows[index], hasGap) }));
+  return minions.map((minion, index) => {
+    const master = masters.get(minion.master);
+    const status = { ...viewStatus(rows[index], hasGap), ...viewLife(rows[index], master) };
+    if (master?.hasStopped && status.state === 'current') status.state = 'unknown';
+    return { ...minion, status };
+  });
 }
 
-/** Lists the minions that are in one of `states`, or all. A short or empty page is not necessarily the last. */
+/** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
+function viewMaster(report: ReportRow | undefined, silenceS: number) {
+  if (report === undefined) return undefined;
+  const [nowMs, heardMs] = [Date.now(), lastHeardMs(report)];
+  const hasStopped = findSilence(report, nowMs) !== undefined;
+  const isIdle = silenceS > 0 && nowMs - heardMs > 1000 * silenceS;
+  return { hasStopped, seenAtMs: report.seenAtMs, silentSinceMs: hasStopped || isIdle ? heardMs : undefined };
+}
+
+function viewLife(
+  row: MinionStateRow | undefined,
+  master: ReturnType<typeof viewMaster>,
+): Omit<MinionStatus, 'state'> {
+  const unseenMs = row?.askedAtMs ?? row?.knownAtMs ?? master?.seenAtMs;
+  return {
+    ...(unseenMs !== undefined && { unseen_since: viewTime(unseenMs) }),
+    ...(row?.goneAtMs !== undefined && { key_gone_since: viewTime(row.goneAtMs) }),
+    ...(row?.rekeyedAtMs !== undefined && { key_changed_at: viewTime(row.rekeyedAtMs) }),
+    ...(master?.silentSinceMs !== undefined && { master_silent_since: viewTime(master.silentSinceMs) }),
+  };
+}
+
+function testsOf({ state, gone, rekeyed, unseen_s }: StatusQuery) {
+  const tests: ((status: MinionStatus) => boolean)[] = [];
+  if (state !== undefined) tests.push((one) => state.split(',').includes(one.state));
+  if (gone !== undefined) tests.push((one) => String('key_gone_since' in one) === gone);
+  if (rekeyed !== undefined) tests.push((one) => String('key_changed_at' in one) === rekeyed);
+  if (unseen_s !== undefined)
+    tests.push((one) => Date.now() - Date.parse(one.unseen_since ?? '') >= 1000 * Number(unseen_s));
+  return tests;
+}
+
+/** Lists the minions whose status matches `query`. A short or empty page is not necessarily the last. */
 export async function listWithStatus(
   parts: StatusParts,
-  { states, ...filter }: MinionFilter & { states: readonly string[] | undefined },
+  { query, ...filter }: MinionFilter & { query: StatusQuery },
   { after, limit }: { after: string | undefined; limit: number },
 ): Promise<Page<WithStatus>> {
+  const tests = testsOf(query);
   const found: WithStatus[] = [];
   let next = after;
   for (let pages = 0; pages < PAGES; pages++) {
     const page = await parts.estate.store.listMinions(filter, {
       after: next,
-      limit: states === undefined ? limit : LIMITS.pageRows,
+      limit: tests.length === 0 ? limit : LIMITS.pageRows,
     });
     const rows = await addStatus(parts, page.rows);
-    if (states === undefined) return { rows, next: page.next };
-    found.push(...rows.filter(({ status }) => states.includes(status.state)));
+    if (tests.length === 0) return { rows, next: page.next };
+    found.push(...rows.filter(({ status }) => tests.every((test) => test(status))));
     const last = found[limit - 1];
     if (last !== undefined && found.length > limit)
       return { rows: found.slice(0, limit), next: `${last.master}/${last.id}` };

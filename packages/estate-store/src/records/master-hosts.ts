@@ -1,0 +1,24 @@
+import type { LockoutCause, StatusSummary } from '@colonnade/contracts';
+import type { ReportRow } from './minion-states.ts';
+
+/** The last verified report from one of the hosts that share a master's registration. */
+export type HostReport = {
+  host: string;
+  atMs: number;
+  /** Stored rather than derived from `atMs`, because time in which Colonnade could not listen doesn't count. */
+  isSilent?: boolean;
+  configFault?: string | undefined;
+  keysFault?: string | undefined;
+  causes?: StatusSummary['causes'];
+};
+
+export type MasterHosts = {
+  /** Newest first. */
+  hosts: HostReport[];
+  /** The last report that could not be verified. */
+  lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
+};
+
+export function readHosts(report: ReportRow | undefined): MasterHosts {
+  return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
+}

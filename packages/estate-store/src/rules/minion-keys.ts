@@ -1,0 +1,30 @@
+import type { MinionStateRow } from '../records/minion-states.ts';
+
+/** One host's last word on a minion's Salt key. The fingerprint outlives the key, so that a new one is noticed. */
+type Listing = { host: string; fingerprint?: string | undefined; isAbsent?: true };
+
+/**
+ * Returns the row after a host has reported on the minion's key, or the same object if that is no news.
+ * @param key undefined if the host doesn't have it
+ * @param hosts the hosts of the master that have not been forgotten
+ */
+export function applyKey(
+  row: MinionStateRow,
+  key: { fingerprint?: string | undefined } | undefined,
+  { host, hosts, nowMs }: { host: string; hosts: readonly string[]; nowMs: number },
+): MinionStateRow {
+  const before: Listing[] = JSON.parse(row.keys ?? '[]');
+  const own = before.find((one) => one.host === host);
+  if (key === undefined && own === undefined) return row;
+  const fingerprint = key?.fingerprint ?? own?.fingerprint;
+  const listings: Listing[] = [
+    // A forgotten host is dropped only while another one has the key, so forgetting it makes nothing gone.
+    ...before.filter((one) => one !== own && (key === undefined || hosts.includes(one.host))),
+    { host, fingerprint, ...(key === undefined && { isAbsent: true }) },
+  ];
+  const keys = JSON.stringify(listings.sort((a, b) => (a.host < b.host ? -1 : 1)));
+  const goneAtMs = listings.every(({ isAbsent }) => isAbsent) ? (row.goneAtMs ?? nowMs) : undefined;
+  if (keys === row.keys && goneAtMs === row.goneAtMs) return row;
+  const isRekeyed = own?.fingerprint !== undefined && own.fingerprint !== fingerprint;
+  return { ...row, keys, goneAtMs, rekeyedAtMs: isRekeyed ? nowMs : row.rekeyedAtMs };
+}

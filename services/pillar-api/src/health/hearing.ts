@@ -1,0 +1,16 @@
+import type { Survey } from '@colonnade/bus/health-checks';
+import type { Gap } from '../minions/states/evidence.ts';
+import type { Hearing } from '../minions/states/silence.ts';
+
+/** Works out whether a master's report would reach the store right now. */
+export function findHearing({ services, vitals }: Survey, gap: Gap | undefined): Hearing {
+  // A process that was too slow to describe itself seems to have no abilities.
+  const hasOlder = services.some(
+    ({ name, description, abilities }) =>
+      (name === 'pillar-merger' || name === 'pillar-api') && description && !abilities.includes('reports'),
+  );
+  if (hasOlder) return 'older';
+  const hasBridge = vitals.some((one) => one.service === 'pillar-merger' && one.bridge_fault === undefined);
+  const canVerify = services.some(({ name }) => name === 'crypto-kms');
+  return hasBridge && canVerify && gap?.kind !== 'nats' && gap?.kind !== 'role' ? 'yes' : 'no';
+}

@@ -1,0 +1,49 @@
+import {
+  clipText,
+  type Finding,
+  HEALTH_CHECKS,
+  type LockoutCause,
+  quantity,
+  REPLACE_MASTER_TOKEN,
+} from '@colonnade/contracts';
+import { type HostReport, type MasterHosts, readHosts } from '@colonnade/estate-store';
+import type { Seen } from './evidence.ts';
+
+const { recentMs } = HEALTH_CHECKS.master_fault.limits;
+const DETAIL_CHARS = 3000;
+const ENROLL = 'enroll the host again with "colonnade master enrol MASTER"';
+
+const LOCKOUTS: Readonly<Record<LockoutCause, string>> = {
+  token: "has no usable token. Check its token_file, and see the master's log for the cause.",
+  identity: `has no valid identity. Check that its colonnade_identity engine runs and can reach api_url, or ${ENROLL}.`,
+  refused: `has an expired, revoked or invalid token. ${REPLACE_MASTER_TOKEN} If it uses an identity, ${ENROLL}.`,
+  clock: "has a clock that is more than five minutes off. Synchronize it with the mergers' clocks.",
+};
+
+/** Repeats the faults that masters report about themselves. */
+export function judgeMasterFaults({ fleet }: Seen): Finding[] | undefined {
+  return fleet?.masters.flatMap((master, index): Finding[] => {
+    const { hosts, lockout } = readHosts(fleet.reports[index]);
+    const isRecent = ({ atMs }: { atMs: number }) => Math.abs(fleet.nowMs - atMs) < recentMs;
+    const faults = hosts.filter(isRecent).flatMap((host) => describeFaults(master, host));
+    if (lockout !== undefined && isRecent(lockout)) faults.unshift(describeLockout(master, lockout));
+    if (faults.length === 0) return [];
+    const title = `The master ${master} reports that it cannot get pillars`;
+    const detail = clipText(faults.join(' '), DETAIL_CHARS);
+    return [{ check: 'master_fault', about: master, problem: { urgency: 'now', title, detail } }];
+  });
+}
+
+function describeLockout(master: string, { host, cause }: NonNullable<MasterHosts['lockout']>): string {
+  return `Its host ${host} ${LOCKOUTS[cause].replaceAll('MASTER', master)} This report is unverified, because anyone with the master's Redis password could have sent it.`;
+}
+
+function describeFaults(master: string, { host, configFault, causes = [] }: HostReport): string[] {
+  if (configFault !== undefined) return [`Fix the configuration of its host ${host}: ${configFault}.`];
+  return causes
+    .filter(({ cause }) => cause === 'inventory_token')
+    .map(
+      ({ count }) =>
+        `Its host ${host} could not send the grains of ${quantity(count, 'minion')}, because the token in inventory_token_file is unreadable, expired or revoked. Replace it with one from "colonnade token create NAME --inventories-of ${master}".`,
+    );
+}

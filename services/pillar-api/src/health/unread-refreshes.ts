@@ -1,0 +1,34 @@
+import type { Check } from '@colonnade/bus/health-checks';
+import { readHosts } from '@colonnade/estate-store';
+import { watchRefreshes } from '../minions/states/lost-refreshes.ts';
+import type { Seen } from './evidence.ts';
+
+const OVERDUE_MS = 3_600_000;
+
+export const unreadRefreshes: Check<Seen> = {
+  name: 'refreshes',
+  part: 'masters',
+  needs: ['hook-runner'],
+  warnsWhen: 'none of the minions that a master was told to refresh has followed within an hour',
+  async run({ store, fleet, keep }) {
+    if (!fleet?.counts.behind) return undefined;
+    const { incarnation, masters, reports, nowMs } = fleet;
+    const found = [];
+    for (const [index, master] of masters.entries()) {
+      const { rows } = await keep(watchRefreshes)({ incarnation, master, beforeMs: nowMs - OVERDUE_MS });
+      const generation = rows
+        .flatMap((row) => row.changedGeneration ?? [])
+        .sort()
+        .at(-1);
+      if (generation === undefined) continue;
+      // If the engine runs and other minions have been served since, these ones are just offline.
+      const hasEngine = readHosts(reports[index]).hosts.some(({ isSilent }) => !isSilent);
+      if (hasEngine && (reports[index]?.servedAtMs ?? 0) > Date.parse(generation)) continue;
+      const followed = { state: 'current', master, changedGeneration: generation } as const;
+      if ((await store.findMinionStates(incarnation, followed, 1)).length > 0) continue;
+      const warning = `No minion of the master ${master} has followed the refresh for generation ${generation}. Check that the master runs the colonnade engine, and that the minions in "colonnade minion list ${master} --state behind" are up.`;
+      found.push({ about: master, warning });
+    }
+    return found;
+  },
+};

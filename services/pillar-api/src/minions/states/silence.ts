@@ -1,0 +1,62 @@
+import { HEALTH_CHECKS } from '@colonnade/contracts';
+import { type EstateStore, type ReportRow, readHosts } from '@colonnade/estate-store';
+import { readClock } from './record.ts';
+
+/** Whether a report would get through. `older`: an earlier release is running, which refuses or ignores reports. */
+export type Hearing = 'yes' | 'no' | 'older';
+
+const { silentMs, forgottenMs } = HEALTH_CHECKS.master_reports.limits;
+/** A longer pause between two looks means that this process was suspended, or that its clock was stepped. */
+const PAUSE_MS = 150_000;
+/** An engine waits this long after an earlier release has refused its report. */
+const REFUSED_MS = 3_600_000;
+
+/** Returns when a master was last heard, if it used to report but now neither reports nor receives pillars. */
+export function findSilence(report: ReportRow | undefined, nowMs: number): number | undefined {
+  const { hosts } = readHosts(report);
+  if (hosts.length === 0 || !hosts.every(({ isSilent }) => isSilent)) return undefined;
+  const heardMs = lastHeardMs(report);
+  return Math.abs(nowMs - heardMs) > silentMs ? heardMs : undefined;
+}
+
+/** Returns the time of a master's last report or pillar, or else when Colonnade began to wait for one. */
+export function lastHeardMs(report: ReportRow | undefined): number {
+  return Math.max(report?.servedAtMs ?? report?.seenAtMs ?? 0, readHosts(report).hosts[0]?.atMs ?? 0);
+}
+
+/**
+ * Returns a function that marks the hosts that have stopped reporting. Call it at least once a minute. Any break in
+ * Colonnade's hearing restarts the wait, so an outage or a restart is never blamed on a master.
+ */
+export function watchSilence({ store }: { store: EstateStore }) {
+  let lookedMs = 0;
+  let hearsSinceMs = 0;
+  let olderAtMs = 0;
+  return async (hearing: Hearing, nowMs = Date.now()): Promise<void> => {
+    if (hearing !== 'yes' || Math.abs(nowMs - lookedMs) > PAUSE_MS) hearsSinceMs = nowMs;
+    olderAtMs = hearing === 'older' ? nowMs : Math.min(olderAtMs, nowMs);
+    lookedMs = nowMs;
+    try {
+      const clock = await readClock(store);
+      if (nowMs - Math.max(hearsSinceMs, olderAtMs + REFUSED_MS) < silentMs) return;
+      const masters = (await store.listMasters()).map(({ id }) => id);
+      const reports = await store.getMasterReports(clock.incarnation, masters);
+      for (const silence of masters.flatMap((master, index) => findChange(master, reports[index], nowMs)))
+        await store.noteMinions({ clock, nowMs, silence });
+    } catch (thrown) {
+      // Reports cannot be stored either.
+      hearsSinceMs = nowMs;
+      throw thrown;
+    }
+  };
+}
+
+function findChange(master: string, report: ReportRow | undefined, nowMs: number) {
+  const silentBeforeMs = nowMs - silentMs;
+  // Counting from the master's last sign of life keeps the hosts of one that is entirely silent.
+  const forgetBeforeMs = Math.min(lastHeardMs(report), nowMs) - forgottenMs;
+  const isDue = readHosts(report).hosts.some(
+    ({ atMs, isSilent }) => atMs < (isSilent ? forgetBeforeMs : silentBeforeMs),
+  );
+  return isDue ? [{ master, silentBeforeMs, forgetBeforeMs }] : [];
+}

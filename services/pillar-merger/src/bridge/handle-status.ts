@@ -1,0 +1,49 @@
+import { type BridgeStatus, ColonnadeError, LIMITS, startCall, toColonnadeError } from '@colonnade/contracts';
+import { type Answering, onRecord } from '../answering.ts';
+import type { ForwardStatus } from '../forward-status.ts';
+import { type Entry, errorText, findClockFault, startOf } from './messages.ts';
+import type { StoreReply } from './replies.ts';
+import type { Opened } from './seals.ts';
+
+export type StatusDeps = Pick<Answering, 'recordRefusal'> & {
+  forwardStatus: ForwardStatus;
+  onStatusFailed(master: string, error: ColonnadeError): void;
+  storeReply: StoreReply;
+  /** Returns the current time on Redis's clock. */
+  nowMs: () => number;
+};
+
+const BUDGET_MS = 5000;
+const TTL_MS = LIMITS.bridgeTtlMaxMs;
+
+/** Answers a master's report, which counts as neither a merge nor a failed one. Never throws. */
+export async function handleStatus(
+  entry: Entry,
+  { status, seal }: { status: BridgeStatus; seal: Opened['seal'] },
+  deps: StatusDeps,
+): Promise<void> {
+  const { master, id } = entry;
+  const text = await forward(entry, status, seal !== undefined, deps).catch(async (thrown) => {
+    const error = toColonnadeError(thrown);
+    deps.onStatusFailed(master, error);
+    const refused = { master, minionId: undefined, pillarenv: undefined };
+    return errorText(id, error.code === 'unauthorized' ? await onRecord(error, refused, deps) : error);
+  });
+  await deps
+    .storeReply({ master, entryId: id, ttlMs: TTL_MS, keepMs: TTL_MS, text: seal?.(text) ?? text })
+    .catch((thrown) => deps.onStatusFailed(master, toColonnadeError(thrown)));
+}
+
+async function forward({ id }: Entry, status: BridgeStatus, isSealed: boolean, deps: StatusDeps) {
+  const waitedMs = Math.max(0, deps.nowMs() - startOf(id));
+  // A report that waited through an outage is out of date, and would pass for a wrong clock.
+  if (waitedMs > TTL_MS) throw new ColonnadeError('expired', "the report's deadline has passed");
+  const clockFault = isSealed ? findClockFault(status) : undefined;
+  const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockFault };
+  return JSON.stringify({
+    ...(await deps.forwardStatus(received, startCall(BUDGET_MS))),
+    id,
+    ok: true,
+    v: 1,
+  });
+}

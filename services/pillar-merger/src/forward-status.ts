@@ -1,0 +1,50 @@
+import {
+  type BridgeStatus,
+  type Call,
+  ColonnadeError,
+  type LockoutCause,
+  type MasterStatus,
+  type StatusReply,
+} from '@colonnade/contracts';
+import { requireMaster } from '@colonnade/merge';
+import type { MergeDeps } from './answer-merge.ts';
+
+/** `atMs` is when the report reached Redis. `clockFault` is set if it is sealed, and its time is too far off. */
+type Received = { status: BridgeStatus; atMs: number; clockFault: ColonnadeError | undefined };
+
+/** @throws ColonnadeError `unauthorized` | `expired` | `unknown_master`, or the error of an outage */
+export type ForwardStatus = (received: Received, call: Call) => Promise<StatusReply>;
+
+type Deps = Pick<MergeDeps, 'estate' | 'verifyToken'> & {
+  send(status: MasterStatus, call: Call): Promise<StatusReply>;
+};
+
+/** Passes masters' reports on to pillar-api. If one cannot be authenticated, only the cause is passed on. */
+export function createStatusForwarder(deps: Deps): ForwardStatus {
+  return async (received, call) => {
+    const { master, host, summary, keys } = received.status;
+    const sender = { master, host, at_ms: received.atMs };
+    const lockout = await findLockout(received, deps, call);
+    if (lockout === undefined) return await deps.send({ ...sender, summary, keys }, call);
+    await deps.send({ ...sender, lockout: lockout.cause }, call);
+    throw lockout.error;
+  };
+}
+
+async function findLockout(
+  { status: { master, token, lacks = 'token' }, clockFault }: Received,
+  { estate, verifyToken }: Deps,
+  call: Call,
+): Promise<{ cause: LockoutCause; error: ColonnadeError } | undefined> {
+  if (clockFault !== undefined) return { cause: 'clock', error: clockFault };
+  if (token === undefined)
+    return { cause: lacks, error: new ColonnadeError('unauthorized', `the master has no valid ${lacks}`) };
+  try {
+    const { tokenId } = await verifyToken(token, master);
+    await estate.read(call, (view) => requireMaster(view.master(master), tokenId));
+    return undefined;
+  } catch (error) {
+    if (error instanceof ColonnadeError && error.code === 'unauthorized') return { cause: 'refused', error };
+    throw error;
+  }
+}

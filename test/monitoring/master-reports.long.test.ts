@@ -1,0 +1,220 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import { BRIDGE_FIELD, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
+import { Redis } from 'ioredis';
+import { ask, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { areGenerationsIdle } from '../e2e/generations-idle.ts';
+import { createFaultyHost } from '../support/faulty-host.ts';
+import { watchHealth } from '../support/health.ts';
+import { ensureVenv } from '../support/python.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const PATIENT = { limitMs: 120_000, everyMs: 500 };
+const MINUTE_MS = 60_000;
+const DRIVER = path.join(import.meta.dirname, 'report_driver.py');
+const MINIONS = ['db', 'old', 'web'];
+
+const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const dir = owned.use(await tempDir('master-reports')).path;
+const clock = owned.use(await createFaultyHost(dir, {}));
+const world = owned.use(await stackForTests({ env: { ...clock.env, GENERATION_DEBOUNCE_MS: '50' } }));
+const { stack } = world;
+const admin = { token: stack.secrets.adminToken, url: stack.api.url };
+const estate = writeEstate(world.api);
+const health = watchHealth(admin.url, admin.token);
+const [lab, other] = [await world.addMaster('lab'), await world.addMaster('other')];
+const { host: redisHost, port } = stack.redis;
+const login = { host: redisHost, port, username: lab.redisUser, password: lab.redisPassword };
+let aheadMs = 0;
+
+type Step = { options?: object; aheadMs?: number; ask?: string; marks?: Record<string, string> };
+
+/** Runs the real module on the host `a`, which seals its messages, or on `b`, which doesn't. */
+async function run(
+  host: string,
+  { options, ...step }: Step = {},
+): Promise<{ behind?: string[]; error?: string }> {
+  const bridge_key = host === 'a' ? stack.secrets.bridgeKey?.publicKey : undefined;
+  const colonnade = { ...login, master: 'lab', token: lab.token, budget_ms: 10_000, bridge_key, ...options };
+  const opts = { id: host, cachedir: path.join(dir, host), pki_dir: path.join(dir, host), colonnade };
+  const { stdout } = await promisify(execFile)(python, [DRIVER, JSON.stringify({ aheadMs, opts, ...step })]);
+  return JSON.parse(stdout);
+}
+
+const until = (what: string, holds: () => Promise<unknown>) =>
+  waitFor(what, () => holds().then(() => true), PATIENT);
+const succeed = (host: string, step?: Step) =>
+  until(`an answer for ${host}`, async () => assert.equal((await run(host, step)).error, undefined));
+const keyFile = (host: string, id = '') => path.join(dir, host, 'minions', id);
+const clearMarks = (host: string) =>
+  rm(path.join(dir, host, 'colonnade-marks'), { recursive: true, force: true });
+const show = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
+const list = async (query: string) =>
+  ((await ok(admin, `GET /minions?${query}`)).items as Row[]).map(({ id }) => id);
+const untilListed = (query: string, ids: string[]) =>
+  until(query, async () => assert.deepEqual(await list(query), ids));
+const untilWarned = (line: RegExp) =>
+  until(String(line), async () => assert.match(await health.warnings(), line));
+
+async function refreshAll(): Promise<void> {
+  await waitFor('the generations to end', () => areGenerationsIdle(world.api), PATIENT);
+  for (const id of MINIONS) await succeed('b', { ask: id });
+  await untilListed('state=current', MINIONS);
+}
+
+async function skip(minutes: number): Promise<void> {
+  aheadMs += minutes * MINUTE_MS;
+  const dueMs = Date.now() + aheadMs;
+  await clock.setClockAhead(aheadMs);
+  await until('the new date', async () => assert.ok(Date.parse((await health.report()).at) >= dueMs));
+}
+
+for (const host of ['a', 'b']) {
+  await mkdir(keyFile(host), { recursive: true });
+  // The other keys fill several pages, and Colonnade would not accept the last one's ID.
+  for (const id of [...MINIONS, ...Array.from({ length: 600 }, (_, i) => `nöde-${i}`), 'x:y'])
+    await writeFile(keyFile(host, id), `key of ${id}\n`);
+}
+for (const id of [...MINIONS, 'ssh-host']) await estate.minion('lab', id, []);
+await estate.minion('other', 'old', []);
+const own = await estate.pillar({ tgt_type: 'minion', master: 'lab', minion_id: 'old' }, 'pw', 'first', true);
+
+test('a minion is gone once both hosts lack its key, and an empty folder proves nothing', async () => {
+  await refreshAll();
+  for (const host of ['a', 'b']) await succeed(host);
+  await rm(keyFile('a', 'old'));
+  await succeed('a');
+  assert.deepEqual(await list('gone=true'), []);
+
+  await rm(keyFile('b'), { recursive: true });
+  await mkdir(keyFile('b'));
+  await succeed('b');
+  assert.deepEqual(await list('gone=true'), []);
+  await untilWarned(/lab lists no Salt keys on b@.*there are no accepted keys/u);
+
+  for (const id of ['db', 'web']) await writeFile(keyFile('b', id), `key of ${id}\r\n`);
+  await succeed('b');
+  assert.deepEqual([await list('gone=true'), await list('rekeyed=true')], [['old'], []]);
+  await untilListed('state=current', MINIONS);
+  await untilListed('state=current&gone=false', ['db', 'web']);
+  assert.equal((await ask(admin, 'GET /minions?gone=yes')).status, 422);
+});
+
+test('only a request with an accepted key brings it back, and a new key warns until its secrets change', async () => {
+  const before = await show('old');
+  await succeed('a', { ask: 'old' });
+  await until('the request', async () =>
+    assert.notEqual((await show('old')).unseen_since, before.unseen_since),
+  );
+  assert.equal((await show('old')).key_gone_since, before.key_gone_since);
+
+  await writeFile(keyFile('a', 'old'), 'the key of another machine');
+  await succeed('a', { ask: 'old' });
+  await untilListed('gone=true', []);
+  await succeed('a');
+  assert.deepEqual(await list('rekeyed=true'), ['old']);
+  await untilWarned(/Salt key of 1 minion has changed.*colonnade exposure --minion lab\/old/u);
+  await world.api.call('POST', `/pillars/${own.pid}/replace`, { value: 'second' }, { 'if-match': own.etag });
+  assert.doesNotMatch(await health.warnings(), /Salt key/u);
+  await untilListed('state=behind', ['old']);
+});
+
+test('a malformed, oversized or unauthenticated report is refused, and changes no minion', async () => {
+  const redis = new Redis({ ...login, enableReadyCheck: false });
+  owned.defer(() => redis.disconnect());
+  const summary = { causes: [], failures: [{ id: 'web', cause: 'timeout', age_ms: 0 }] };
+  const valid = { v: 1, event: 'master_status', master: 'lab', host: 'c', token: lab.token, sent_at_ms: 1 };
+  const send = async (change: object) => {
+    const text = JSON.stringify({ ...valid, summary, ...change });
+    const id = await redis.xadd(bridgeRequestKey('lab'), '*', BRIDGE_FIELD, text);
+    return JSON.parse((await redis.blpop(bridgeReplyKey('lab', String(id)), 15))?.[1] ?? '{}').error?.code;
+  };
+  for (const [change, code] of [
+    [{ keys: { accepted: [] } }, 'bad_request'],
+    [{ keys: { accepted: [{ id: 'b' }, { id: 'a' }] } }, 'bad_request'],
+    [{ keys: { up_to: 'a', accepted: [{ id: 'b' }] } }, 'bad_request'],
+    [{ keys: { accepted: Array.from({ length: 2000 }, (_, i) => ({ id: `${1000 + i}` })) } }, 'bad_request'],
+    [{ host: 'two\nlines' }, 'bad_request'],
+    [{ master: 'other', token: other.token }, 'forbidden'],
+    [{ token: other.token }, 'unauthorized'],
+    [{ token: undefined }, 'unauthorized'],
+  ] as const)
+    await until(code, async () => assert.equal(await send(change), code));
+  assert.deepEqual([await list('state=failed'), await list('gone=true')], [[], []]);
+});
+
+test('each broken credential is named, until the host reports again', async () => {
+  const missing = path.join(dir, 'missing');
+  for (const [step, line] of [
+    [{ options: { token: undefined, token_file: missing } }, /a@\S+ has no usable token.*unverified/u],
+    [{ options: { token: undefined, identity_file: missing } }, /no valid identity.*master enrol lab/u],
+    [{ options: { token: other.token } }, /expired, revoked or invalid token.*token create lab/u],
+    [{ aheadMs: 10 * MINUTE_MS }, /clock that is more than five minutes off/u],
+    [{ options: { buget_ms: 1 } }, /configuration of its host a@\S+: unknown option buget_ms/u],
+    [{ marks: { web: 'inventory_token' } }, /grains of 1 minion.*--inventories-of lab/u],
+  ] as const)
+    await until(String(line), async () => {
+      await run('a', step);
+      assert.match(await health.lines(), line);
+    });
+  await health.untilNamed('master_fault', /lab\/web: the master's host a@.* inventory_token_file/u);
+  await clearMarks('a');
+  await succeed('a');
+  assert.doesNotMatch(await health.lines(), /cannot get pillars/u);
+});
+
+test("a minion fails when its master's clock is wrong, and an old mark doesn't undo a later success", async () => {
+  await until('the refusal', async () =>
+    assert.equal((await run('a', { ask: 'db', aheadMs: -10 * MINUTE_MS })).error, 'expired'),
+  );
+  await until('its state', async () =>
+    assert.match(JSON.stringify((await show('db')).error), /synchronize/u),
+  );
+  await refreshAll();
+  await succeed('a');
+  assert.deepEqual(await list('state=failed'), []);
+});
+
+test('a lost refresh is handed back after ten minutes, and is a warning after an hour', async () => {
+  await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
+  await untilListed('state=behind', MINIONS);
+  await until('the refresh', async () => {
+    const { lacks_generation: id } = await show('web');
+    assert.equal((await ok(admin, `GET /generations/${id}`)).refresh, 'notified');
+  });
+  await rm(keyFile('a', 'old'));
+  await until('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));
+  await skip(11);
+  await until('the repair', async () => assert.deepEqual((await run('a')).behind, ['db', 'web']));
+  assert.doesNotMatch(await health.warnings(), /followed/u);
+  await skip(50);
+  await untilWarned(/No minion of the master lab has followed the refresh/u);
+  await refreshAll();
+  assert.doesNotMatch(await health.warnings(), /followed/u);
+  assert.deepEqual(await list('master=lab&unseen_s=3000'), ['ssh-host']);
+});
+
+test('a master that stops reporting is a problem, and its minions are no longer current', async () => {
+  assert.equal((await run('a', { options: { password: 'wrong' } })).behind, undefined);
+  await until('the silence', async () => {
+    await skip(2);
+    assert.match(await health.lines(), /lab has stopped reporting.*no longer count as current/u);
+  });
+  assert.doesNotMatch(await health.lines(), /master other/u);
+  assert.deepEqual([await list('state=current'), (await health.report()).minions?.current], [[], 0]);
+  assert.ok((await show('web')).master_silent_since);
+
+  await succeed('b');
+  await untilListed('state=current', MINIONS);
+  await untilWarned(/lab has sent no report from a@/u);
+  await succeed('a');
+  assert.doesNotMatch((await health.lines()) + (await health.warnings()), /master lab/u);
+});
