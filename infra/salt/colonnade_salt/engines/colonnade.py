@@ -28,6 +28,7 @@ from colonnade_salt.lib.connection import connected
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.options import given_options, read_options
 from colonnade_salt.lib.redis_client import import_redis, pool_for, translate
+from colonnade_salt.lib.report import Reporter
 from colonnade_salt.lib.retries import Retries
 
 log = logging.getLogger(__name__)
@@ -37,6 +38,7 @@ ALIVE_KEY = "colonnade:bridge:alive"
 ENTRIES = 100
 FIRST_PAUSE_S, LAST_PAUSE_S = 1, 30
 RETRY_EVERY_S = 5
+REPORT_EVERY_S = 60
 JOB_LIMIT_S = 90
 _ID = re.compile(r"(\d{1,20})-(\d{1,20})\Z")
 
@@ -63,7 +65,11 @@ def _start_threads(batch: int, splay_s: float) -> None:
     # Salt's __opts__ can be a proxy that works only in the thread that Salt started.
     opts = __opts__.value() if hasattr(__opts__, "value") else __opts__
     retries = Retries(opts, lambda minions, function: _run_job(opts, minions, function), batch, splay_s)
-    for job in (("retry pillars", lambda: _retry(opts, retries), RETRY_EVERY_S),):
+    reporter = Reporter(opts)
+    for job in (
+        ("retry pillars", lambda: _retry(opts, retries), RETRY_EVERY_S),
+        ("send its report", lambda: retries.add_behind(reporter.send()), REPORT_EVERY_S),
+    ):
         threading.Thread(target=_repeat, args=job, daemon=True).start()
 
 
