@@ -11,6 +11,7 @@ export type Minion = { id: string; site: string; host: MasterHost };
 export type Fleet = Awaited<ReturnType<typeof startFleet>>;
 
 export const PATIENTLY = { limitMs: 120_000, everyMs: 300 };
+const LOOKS_PER_SKIP = 50;
 const MASTER = 'm1';
 
 /** Starts Colonnade and two hosts of one master, which share a clock that the test can advance. */
@@ -83,7 +84,10 @@ export async function startFleet(owner: AsyncDisposableStack) {
     },
     /** Waits until each minion has the right pillar in memory, without making any of them ask. */
     async settle(): Promise<void> {
+      let looks = 0;
       const isSettled = async () => {
+        // A lost refresh is repaired only after ten minutes.
+        if (++looks % LOOKS_PER_SKIP === 0) await servers.skip(11 * 60);
         for (const minion of minions.values()) check(minion, await minion.host.held(minion.id));
         return true;
       };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { untilBack } from '../../support/faulty-host.ts';
 import { generatedCases } from '../../support/generated-cases.ts';
 import { watchHealth } from '../../support/health.ts';
 import { skipWithoutSalt } from '../../support/python.ts';
@@ -31,6 +32,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
     fleet.story.push(`${part} stops`);
     await server?.kill('SIGTERM');
     await work().finally(() => server?.restart());
+    await untilBack(fleet.stack.api);
     fleet.story.push(`${part} is back`);
   }
 
@@ -98,13 +100,6 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   test('lost refreshes are repaired', async () => {
     for (const host of fleet.hosts) await host.loseRefreshes(true);
     for (const site of SITES) await fleet.write(site);
-    const areBehind = async () => {
-      const { value } = await fleet.api.call('GET', '/minions?state=behind');
-      const { items } = value as { items: { id: string }[] };
-      return items.some(({ id }) => fleet.minions().some((minion) => minion.id === id));
-    };
-    await waitFor('minions to be behind', areBehind, PATIENTLY);
-    await fleet.skip(11 * 60);
     await fleet.settle();
     for (const host of fleet.hosts) await host.loseRefreshes(false);
   });

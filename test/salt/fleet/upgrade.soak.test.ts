@@ -35,7 +35,7 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
     credentials,
   };
   const old = owner.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
-  const current = owner.use(await startMasterHost(path.join(dir, 'current'), servers));
+  const current = owner.use(await startMasterHost(path.join(dir, 'new'), servers));
   for (const host of [old, current]) await host.acceptKey(host.name, 'key');
   const processesOf = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
 
