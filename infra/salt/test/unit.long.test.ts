@@ -32,6 +32,7 @@ const runs = [
         'test_single_file',
         'test_task_tokens',
         'test_transport',
+        'test_report',
       ],
     ],
   },

@@ -38,7 +38,7 @@ const zMinionStatus = z.strictObject({
   lacks_generation: z.string().optional(),
   /** The generation in which its latest policies were vetoed or did not compile. */
   rejected_by_generation: z.string().optional(),
-  /** The time of its last request or, if none is known, when Colonnade began to wait for one. */
+  /** The time of its last request or, if none is known after an hour, when Colonnade began to wait for one. */
   unseen_since: zTime.optional(),
   /** Set once every host of its master that listed its Salt key has reported that the key is no longer accepted. */
   key_gone_since: zTime.optional(),

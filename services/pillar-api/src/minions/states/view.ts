@@ -18,13 +18,15 @@ export type StatusParts = {
   evidence: Pick<StateEvidence, 'gap'>;
   config: { masterSilenceS: number };
 };
-export type WithStatus = MinionRecord & { status: MinionStatus };
+export type WithStatus = MinionRecord & { status: MinionStatus; unseenSinceMs: number | undefined };
 
 /** The query parameters that select minions by their status. */
 export type StatusQuery = { [Name in 'state' | 'gone' | 'rekeyed' | 'unseen_s']?: string | undefined };
 
 /** Caps the pages scanned for one response, in case few minions are in the wanted states. */
 const PAGES = 40;
+/** A minion that has never asked is just new for this long, so its view doesn't call it unseen. */
+const NEW_MS = 3_600_000;
 
 /** Bad news needs no further evidence, but `current` and `behind` hold only if no report is missing. */
 export function shownState(state: MinionStateName, hasGap: boolean): MinionStateName {
@@ -47,7 +49,11 @@ export async function addStatus(
     const master = masters.get(minion.master);
     const status = { ...viewStatus(rows[index], hasGap), ...viewLife(rows[index], master) };
     if (master?.hasStopped && status.state === 'current') status.state = 'unknown';
-    return { ...minion, status };
+    const { askedAtMs, knownAtMs } = rows[index] ?? {};
+    const unseenSinceMs = askedAtMs ?? knownAtMs ?? master?.seenAtMs;
+    if (unseenSinceMs !== undefined && (askedAtMs !== undefined || Date.now() - unseenSinceMs > NEW_MS))
+      status.unseen_since = viewTime(unseenSinceMs);
+    return { ...minion, status, unseenSinceMs };
   });
 }
 
@@ -64,9 +70,7 @@ function viewLife(
   row: MinionStateRow | undefined,
   master: ReturnType<typeof viewMaster>,
 ): Omit<MinionStatus, 'state'> {
-  const unseenMs = row?.askedAtMs ?? row?.knownAtMs ?? master?.seenAtMs;
   return {
-    ...(unseenMs !== undefined && { unseen_since: viewTime(unseenMs) }),
     ...(row?.goneAtMs !== undefined && { key_gone_since: viewTime(row.goneAtMs) }),
     ...(row?.rekeyedAtMs !== undefined && { key_changed_at: viewTime(row.rekeyedAtMs) }),
     ...(master?.silentSinceMs !== undefined && { master_silent_since: viewTime(master.silentSinceMs) }),
@@ -74,12 +78,12 @@ function viewLife(
 }
 
 function testsOf({ state, gone, rekeyed, unseen_s }: StatusQuery) {
-  const tests: ((status: MinionStatus) => boolean)[] = [];
+  const tests: ((status: MinionStatus, unseenSinceMs: number) => boolean)[] = [];
   if (state !== undefined) tests.push((one) => state.split(',').includes(one.state));
   if (gone !== undefined) tests.push((one) => String('key_gone_since' in one) === gone);
   if (rekeyed !== undefined) tests.push((one) => String('key_changed_at' in one) === rekeyed);
   if (unseen_s !== undefined)
-    tests.push((one) => Date.now() - Date.parse(one.unseen_since ?? '') >= 1000 * Number(unseen_s));
+    tests.push((_, unseenSinceMs) => Date.now() - unseenSinceMs >= 1000 * Number(unseen_s));
   return tests;
 }
 
@@ -99,7 +103,11 @@ export async function listWithStatus(
     });
     const rows = await addStatus(parts, page.rows);
     if (tests.length === 0) return { rows, next: page.next };
-    found.push(...rows.filter(({ status }) => tests.every((test) => test(status))));
+    found.push(
+      ...rows.filter(({ status, unseenSinceMs = Date.now() }) =>
+        tests.every((test) => test(status, unseenSinceMs)),
+      ),
+    );
     const last = found[limit - 1];
     if (last !== undefined && found.length > limit)
       return { rows: found.slice(0, limit), next: `${last.master}/${last.id}` };

@@ -1,0 +1,69 @@
+"""The pages and the pace of a master's report."""
+
+import json
+import pathlib
+import time
+from unittest import mock
+
+from fake_merger import FakeMerger
+from support import MASTER, ModuleCase
+
+from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES
+from colonnade_salt.lib.marks import Marks
+from colonnade_salt.lib.report import KEY_PAGES, Reporter
+
+
+class Reports(ModuleCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.reply: dict = {"ok": True}
+        self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
+        self.addCleanup(self.merger.__exit__)
+        self.keys = pathlib.Path(self.cachedir, "minions")
+        self.reporter = Reporter({"cachedir": self.cachedir, "pki_dir": self.cachedir, "colonnade": self.options()})
+
+    def answer(self, _request: dict, entry: str) -> str:
+        return json.dumps({"v": 1, "id": entry, **self.reply})
+
+    def sent(self, part: str) -> list[dict]:
+        return [request[part] for _, request in self.merger.requests if part in request]
+
+    def test_long_lists_continue_in_the_next_report(self) -> None:
+        minions = [f"{i:04}{'x' * 120}" for i in range(1200)]
+        self.keys.mkdir()
+        for minion in minions:
+            (self.keys / minion).write_text(minion)
+        for minion in minions[:120]:
+            Marks(self.cachedir).write(minion, "timeout")
+        self.reporter.send()
+        self.assertEqual(len(self.sent("keys")), KEY_PAGES)
+        self.reporter.send()
+        pages, summaries = self.sent("keys"), self.sent("summary")
+        self.assertEqual([key["id"] for page in pages for key in page["accepted"]], minions)
+        self.assertEqual([*(page.get("after") for page in pages), None], [None, *(page.get("up_to") for page in pages)])
+        self.assertEqual([one["id"] for summary in summaries for one in summary["failures"]], minions[:120])
+        self.assertEqual(summaries[1]["causes"], [{"cause": "timeout", "count": 120}])
+        for _, request in self.merger.requests:
+            self.assertLess(len(json.dumps(request, separators=(",", ":"))), MAX_REQUEST_BYTES)
+
+    def test_the_server_decides_where_a_list_continues(self) -> None:
+        self.keys.mkdir()
+        (self.keys / "a").touch()
+        self.reply |= {"behind": ["b"], "behind_after": "c", "keys_up_to": "d"}
+        self.assertEqual([self.reporter.send(), self.reporter.send()], [["b"], ["b"]])
+        self.assertEqual(self.sent("keys")[:2], [{"accepted": [{"id": "a"}]}, {"after": "d", "accepted": []}])
+        self.assertEqual([one.get("behind_after") for one in self.sent("summary")], [None, "c"])
+
+    def test_unreadable_keys_are_a_fault_instead_of_a_page(self) -> None:
+        self.reporter.send()
+        self.assertIn(f"{self.keys}: No such file", self.sent("summary")[0]["keys_fault"])
+        self.assertEqual(self.sent("keys"), [])
+
+    def test_old_mergers_get_one_report_an_hour_unless_a_new_one_answers_too(self) -> None:
+        counts, monotonic = [], time.monotonic
+        for minutes, is_new in ((0, False), (1, False), (61, True), (62, False), (63, False)):
+            self.reply = {"ok": is_new, "error": {"code": "bad_request"}}
+            with mock.patch("time.monotonic", lambda ahead=60 * minutes: monotonic() + ahead):
+                self.reporter.send()
+            counts.append(len(self.merger.requests))
+        self.assertEqual(counts, [1, 1, 2, 3, 4])

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { KeyPage } from '@colonnade/contracts';
+import { type EstateStore, readHosts } from '@colonnade/estate-store';
+import * as h from './harness.ts';
+
+/** The last two IDs sort differently by bytes than by UTF-16 code units. */
+const IDS = ['a', 'b', 'ｚ', '😀'];
+const page = (ids: readonly string[], fingerprint = 'first') => ({
+  accepted: ids.map((id) => ({ id, fingerprint })),
+});
+
+/** `report` stores a page from a host of `m1`, and returns the minions of both masters that are gone. */
+async function prepare(store: EstateStore) {
+  const minions = ['m1', 'm2'].flatMap((master) => IDS.map((id) => ({ master, id })));
+  await h.writeTick(
+    store,
+    h.putMaster('m1'),
+    h.putMaster('m2'),
+    ...minions.map(({ master, id }) => h.putMinion(master, id)),
+  );
+  const { clock } = await h.look(store);
+  await store.noteMinions({ clock, nowMs: 1, status: { master: 'm2', host: 'x', keys: page(IDS) } });
+  const report = async (host: string, keys: KeyPage, nowMs = h.NOW_MS) => {
+    await store.noteMinions({ clock, nowMs, status: { master: 'm1', host, keys } });
+    const rows = await store.getMinionStates(clock.incarnation, minions);
+    return rows.flatMap((row) => (row?.goneAtMs === undefined ? [] : row.id));
+  };
+  return { clock, incarnation: clock.incarnation, report };
+}
+
+export function testMinionKeys(create: h.CreateHarness): void {
+  test("a page of keys affects only its range of its own master's minions, and the clock stays", async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, report } = await prepare(store);
+      assert.deepEqual(await report('x', page(['a'])), []);
+      await report('x', page(IDS));
+      assert.deepEqual(await report('x', { after: 'a', up_to: 'ｚ', accepted: [] }), ['b', 'ｚ']);
+      assert.deepEqual(await report('x', { after: 'a', ...page(['b'], 'second') }, h.NOW_MS + 1), [
+        'ｚ',
+        '😀',
+      ]);
+      const [row] = await store.getMinionStates(incarnation, [{ master: 'm1', id: 'ｚ' }]);
+      assert.equal(row?.goneAtMs, h.NOW_MS);
+      for (const filter of [
+        { rekeyedAtMs: { from: h.NOW_MS } },
+        { state: 'unknown', master: 'm1', id: { above: 'a', below: 'c' } },
+      ] as const)
+        assert.deepEqual(
+          (await store.findMinionStates(incarnation, filter, 9)).map(({ id }) => id),
+          ['b'],
+        );
+      assert.equal(await store.findNthMinion('m1', { above: 'a' }, 2), 'ｚ');
+      assert.equal(await store.findNthMinion('m1', { above: 'a' }, 4), undefined);
+      assert.deepEqual((await h.look(store)).clock, clock);
+    });
+  });
+
+  test('a forgotten host makes nothing gone, and has no say in later deletions', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, report } = await prepare(store);
+      await report('retired', page(IDS), 1);
+      await report('x', page(['a', 'b', 'ｚ']));
+      assert.deepEqual(await report('x', page(['a', 'b'])), []);
+      const silence = { master: 'm1', silentBeforeMs: 2, forgetBeforeMs: 2 };
+      await store.noteMinions({ clock, nowMs: h.NOW_MS, silence });
+      assert.deepEqual(await report('x', page(['a', 'b'])), []);
+      assert.deepEqual(await report('x', page(['a'])), ['b']);
+
+      for (let i = 0; i < 33; i++) await report(`host-${i}`, page(['a']));
+      assert.equal(readHosts((await store.getMasterReports(incarnation, ['m1']))[0]).hosts.length, 32);
+    });
+  });
+}

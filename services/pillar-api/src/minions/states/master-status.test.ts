@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError, type MasterStatus } from '@colonnade/contracts';
+import { openSqliteStore, readHosts } from '@colonnade/estate-store';
+import {
+  putMaster,
+  putMinion,
+  writeTick,
+} from '../../../../../packages/estate-store/test/adapter-suite/harness.ts';
+import { tempDir } from '../../../../../test/support/temp.ts';
+import { watchRefreshes } from './lost-refreshes.ts';
+import { answerStatus } from './master-status.ts';
+import { noteMinions, readClock } from './record.ts';
+import { findSilence, type Hearing, watchSilence } from './silence.ts';
+
+const MINUTE_MS = 60_000;
+const master = 'm1';
+const summary = { causes: [], failures: [] };
+
+async function start(ids: readonly string[] = ['web']) {
+  const owned = new AsyncDisposableStack();
+  const path = `${owned.use(await tempDir('master-status')).path}/estate.sqlite`;
+  const store = owned.use(await openSqliteStore({ path }));
+  await writeTick(store, putMaster(master), ...ids.map((id) => putMinion(master, id)));
+  const clock = await readClock(store);
+  /** Without `refresh`, hook-runner is down. */
+  const report = (status: Partial<MasterStatus>, refresh?: string) => {
+    const request = async () =>
+      refresh ? { refresh } : Promise.reject(new ColonnadeError('unavailable', 'down'));
+    const findLost = watchRefreshes({ store, bus: { request } as unknown as Bus });
+    return answerStatus({ store, findLost }, { master, host: 'a', at_ms: Date.now(), ...status }, clock);
+  };
+  const rowOf = async (id: string) => (await store.getMinionStates(clock.incarnation, [{ master, id }]))[0];
+  const readMaster = async () => (await store.getMasterReports(clock.incarnation, [master]))[0];
+  return { store, clock, report, rowOf, readMaster, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+test('a refresh is repeated only if its hook asked for it, and long lists come in pages', async () => {
+  const ids = Array.from({ length: 1001 }, (_, i) => `${1000 + i}`);
+  await using world = await start(ids);
+  const verdicts = ids.map((id) => ({
+    master,
+    id,
+    compiled: { digest: 'new', clock: 9 },
+    is_rejected: false,
+  }));
+  await noteMinions(world.store, {
+    outcomes: ids.map((id) => ({ master, id, at_ms: 1, clock: 0 })),
+    generation: { id: new Date(Date.now() - 11 * MINUTE_MS).toISOString(), verdicts },
+  });
+  for (const refresh of ['off', 'waiting', undefined])
+    assert.deepEqual((await world.report({ summary }, refresh)).behind, []);
+  const { behind, behind_after } = await world.report({ summary }, 'dropped');
+  assert.deepEqual(behind, ids.slice(0, -1));
+  assert.deepEqual(await world.report({ summary: { ...summary, behind_after } }, 'notified'), {
+    behind: ['2000'],
+  });
+
+  const accepted = [{ id: '2000' }];
+  assert.deepEqual(await world.report({ keys: { accepted } }), { keys_up_to: '1999' });
+  assert.deepEqual(await world.report({ keys: { after: '1999', accepted } }), {});
+});
+
+test("a reported failure replaces neither a merger's own reason nor a later success", async () => {
+  await using world = await start();
+  const nowMs = Date.now();
+  const fail = async (cause: string, age_ms: number) => {
+    await world.report({ at_ms: nowMs, summary: { causes: [], failures: [{ id: 'web', cause, age_ms }] } });
+    return (await world.rowOf('web'))?.reason;
+  };
+  const outcome = { master, id: 'web', at_ms: nowMs - 100_000 };
+  await noteMinions(world.store, {
+    outcomes: [{ ...outcome, fault: 'data', code: 'internal', reason: 'exact' }],
+  });
+  assert.deepEqual([await fail('internal', 99_000), await fail('internal', 500)], ['exact', 'exact']);
+  assert.equal(await fail('timeout', 500), "the master's host a got no reply in time");
+  await noteMinions(world.store, { outcomes: [{ ...outcome, at_ms: nowMs, clock: 1 }] });
+  assert.equal(await fail('timeout', 500), undefined);
+});
+
+test('silence counts only while Colonnade can listen, and a working master forgets a silent host', async () => {
+  await using world = await start();
+  const { store, clock } = world;
+  await world.report({ summary });
+  let look = watchSilence({ store });
+  let nowMs = Date.now();
+  const isSilentAfter = async (minutes: number, hearing: Hearing = 'yes') => {
+    for (let i = 0; i < minutes; i++) {
+      nowMs += MINUTE_MS;
+      await look(hearing, nowMs);
+    }
+    return findSilence(await world.readMaster(), nowMs) !== undefined;
+  };
+  assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
+  nowMs += 60 * MINUTE_MS;
+  assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
+  look = watchSilence({ store });
+  assert.equal(await isSilentAfter(5), false, 'after a restart');
+  assert.deepEqual([await isSilentAfter(9, 'older'), await isSilentAfter(64)], [false, false]);
+  assert.equal(await isSilentAfter(1), true);
+
+  nowMs += 8 * 24 * 60 * MINUTE_MS;
+  look = watchSilence({ store });
+  assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
+  await store.noteMinions({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
+  assert.equal(await isSilentAfter(1), false);
+  assert.deepEqual(readHosts(await world.readMaster()).hosts, []);
+});
