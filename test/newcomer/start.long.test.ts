@@ -7,6 +7,7 @@ import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectBridge } from '@colonnade/embedded';
+import { Redis } from 'ioredis';
 import { cliProgram } from '../support/bundles.ts';
 import { freePort } from '../support/free-port.ts';
 import { tempDir } from '../support/temp.ts';
@@ -89,7 +90,19 @@ test('after a restart the master still works, no sample is loaded, and a new boo
   await copyFile(at(ADMIN_TOKEN), at('first-token'));
   const id = randomBytes(8).toString('hex');
   await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
-  await using started = await start();
+  // Like a running engine, this client logs in as soon as Redis listens.
+  const login = { username: 'master-mine', password: await read('mine/redis-password') };
+  const engine = new Redis({
+    host: '127.0.0.1',
+    port: redisPort,
+    ...login,
+    retryStrategy: () => 100,
+    enableReadyCheck: false,
+  });
+  const errors = new Set<string>();
+  engine.on('error', ({ message }) => errors.add(message));
+  await using started = await start().finally(() => engine.disconnect());
+  assert.doesNotMatch([...errors].join(), /WRONGPASS/u);
   assert.equal(started.redisPort, redisPort);
   assert.equal(await read('.colonnade/data/cli.env'), addresses);
   assert.match(addresses, /COLONNADE_EXCHANGE_URL='nats:/u);

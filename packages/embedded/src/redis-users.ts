@@ -53,7 +53,7 @@ export async function followRedisUsers(
 }
 
 /** Returns each user's ACL rules. Each file has one line: `user NAME RULES`. */
-async function readUsers(dir: string): Promise<Map<string, string>> {
+export async function readUsers(dir: string): Promise<Map<string, string>> {
   const users = new Map<string, string>();
   for (const name of (await readdir(dir)).filter((one) => one.endsWith('.acl'))) {
     const [, user, rules] = /^user (\S+) (.+)/u.exec(await readFile(path.join(dir, name), 'utf8')) ?? [];

@@ -27,6 +27,8 @@ export type StackOptions = {
   /** Receives a progress message for each step. */
   report: Report;
   mergers?: number;
+  /** The ACL rules of users that Redis knows from the start, so that it never refuses a master that is reconnecting. */
+  redisUsers?: ReadonlyMap<string, string>;
   /** The HTTP port of pillar-api, or 0 for the previous port or any free one. */
   httpPort?: number;
   /** The exchange's port, chosen in the same way. If it is omitted, no exchange is started. */
@@ -266,7 +268,7 @@ async function launchRedis(
     port: await releasePort(held),
     dir: path.join(options.dir, 'redis'),
     adminPassword: secrets.redisAdminPassword,
-    aclUsers: [merger],
+    aclUsers: [merger, ...Array.from(options.redisUsers ?? [], ([user, rules]) => `user ${user} ${rules}`)],
     report: options.report,
   });
 }

@@ -14,7 +14,7 @@ import { findFailingChecks } from './failing-checks.ts';
 import { givenSettings, ignoredSettings } from './given-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
-import { followRedisUsers } from './redis-users.ts';
+import { followRedisUsers, readUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { ServiceProcess } from './service-process.ts';
@@ -72,6 +72,7 @@ export async function start(options: StartOptions): Promise<void> {
       dir,
       report,
       mergers: options.mergers,
+      redisUsers: await readUsers(redisUsers),
       httpPort: options.httpPort,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
