@@ -33,6 +33,7 @@ const runs = [
         'test_single_file',
         'test_task_tokens',
         'test_transport',
+        'test_report',
       ],
     ],
   },
