@@ -232,6 +232,20 @@ groups:
         annotations:
           summary: "Master {{ $labels.about }} has stopped requesting pillars."
           runbook: docs/reference/health.md
+      - alert: MasterStoppedReporting
+        expr: max by (about) (colonnade_health_problem{check="master_reports"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Master {{ $labels.about }} has stopped reporting."
+          runbook: docs/reference/health.md
+      - alert: MasterReportsFault
+        expr: max by (about) (colonnade_health_problem{check="master_fault"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Master {{ $labels.about }} reports that it cannot get pillars."
+          runbook: docs/reference/health.md
       - alert: MasterIsLockedOut
         expr: max by (about) (colonnade_health_problem{check="locked_out"})
         for: 2m

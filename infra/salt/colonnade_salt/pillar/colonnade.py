@@ -428,6 +428,11 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
     seal = seal_of(conf)
     request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
+    return _check_pillar(*send_request(redis, conf, seal, request, deadline))
+
+
+def send_request(redis, conf, seal, request: bytes, deadline: float) -> tuple[dict, str]:
+    """Send an encoded request, and return its reply and its id. Raises an error if the merger refused."""
     master = conf["master"]
     try:
         with connected(redis, conf, deadline) as call:
@@ -441,7 +446,7 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise translate(redis, error) from None
     if popped is None:
         raise ColonnadeError("timeout", f"no merger answered request {entry}")
-    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
+    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry), entry
 
 
 def _open_reply(seal, request, reply, entry):
@@ -506,6 +511,10 @@ def _check_reply(data, entry):
         reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
+    return reply
+
+
+def _check_pillar(reply, entry):
     pillar, clock = reply.get("pillar"), reply.get("clock")
     if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
@@ -1225,6 +1234,148 @@ def _digest(value):
 '''
 
 
+# === lib/keys.py ======================================================================================================
+_COPIES["colonnade_salt.lib.keys"] = r'''
+"""Lists the master's accepted keys. Salt's own listing won't do, because it turns an error into an empty list."""
+
+import hashlib
+import logging
+import pathlib
+from typing import Any
+
+from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import describe_unexpected
+
+log = logging.getLogger(__name__)
+
+
+class AcceptedKeys:
+    """The keys that are accepted right now. Raises ``misconfigured`` if there are none, or they can't be listed."""
+
+    def __init__(self, opts: dict[str, Any]) -> None:
+        driver = opts.get("keys.cache_driver") or "localfs_key"
+        try:
+            self._keys = _list_folder(opts) if driver == "localfs_key" else _list_store(opts, driver)
+        except Exception as error:
+            raise misconfigured(f"the accepted keys cannot be read: {describe_unexpected(error)}") from None
+        if not self._keys:
+            # A volume that isn't mounted looks the same, and must not make the whole fleet seem gone.
+            raise misconfigured("there are no accepted keys")
+        self.ids = sorted(self._keys)
+
+    def describe(self, minion: str) -> dict[str, str]:
+        """Return a key's entry for a report. One that is unreadable or still empty gets no fingerprint."""
+        key = self._keys[minion]
+        try:
+            text = key.encode() if isinstance(key, str) else key.read_bytes()
+        except OSError as error:
+            log.debug("Colonnade: cannot read the key of %r: %s", minion, describe_unexpected(error))
+            text = b""
+        # Salt's releases differ in their line endings.
+        text = b"".join(text.split())
+        return {"id": minion, "fingerprint": hashlib.sha256(text).hexdigest()[:16]} if text else {"id": minion}
+
+
+def _list_folder(opts: dict[str, Any]) -> dict[str, str | pathlib.Path]:
+    folder = pathlib.Path(opts["cluster_pki_dir" if opts.get("cluster_id") else "pki_dir"], "minions")
+    # Salt keeps its key cache and temporary files here too.
+    return {file.name: file for file in folder.iterdir() if not file.name.startswith(".")}
+
+
+def _list_store(opts: dict[str, Any], driver: str) -> dict[str, str | pathlib.Path]:
+    """Read one of the alternative key stores of Salt 3008 and later."""
+    import salt.cache
+
+    cache = salt.cache.Cache(opts, driver=driver)
+    keys = ((minion, cache.fetch("keys", minion)) for minion in cache.list("keys"))
+    return {minion: key.get("pub") or "" for minion, key in keys if key and key.get("state") == "accepted"}
+'''
+
+
+# === lib/marks.py =====================================================================================================
+_COPIES["colonnade_salt.lib.marks"] = r'''
+"""
+Remembers which minions did not get their pillar, so that the engine can retry and report them.
+
+Each minion has at most one mark, a small file in Salt's cache. A later success doesn't remove it, because only a
+refresh replaces the pillar that the minion keeps in memory.
+"""
+
+import contextlib
+import hashlib
+import json
+import logging
+import os
+import pathlib
+import threading
+import time
+from typing import NamedTuple
+
+log = logging.getLogger(__name__)
+
+
+class Mark(NamedTuple):
+    """A minion's latest failure. ``at_ms`` is this host's time since the epoch, and ``cause`` is a fixed code."""
+
+    minion: str
+    at_ms: int
+    cause: str
+
+
+class Marks:
+    """The marks of one Salt master, which its workers write and its engine removes. Methods raise ``OSError``."""
+
+    def __init__(self, cachedir: str) -> None:
+        self._folder = pathlib.Path(cachedir, "colonnade-marks")
+
+    def write(self, minion: str, cause: str) -> None:
+        self._folder.mkdir(mode=0o700, exist_ok=True)
+        scratch = self._scratch()
+        scratch.write_text(json.dumps(Mark(minion, int(time.time() * 1000), cause)._asdict()), encoding="ascii")
+        scratch.replace(self._file(minion))
+
+    def read(self, minion: str) -> Mark | None:
+        return _read(self._file(minion))
+
+    def read_all(self) -> list[Mark]:
+        """Return every mark, sorted by minion."""
+        try:
+            files = [file for file in self._folder.iterdir() if file.suffix == ".json"]
+        except FileNotFoundError:
+            return []
+        return sorted(mark for mark in map(_read, files) if mark is not None)
+
+    def remove(self, mark: Mark) -> None:
+        """Remove the mark, unless a newer failure has replaced it."""
+        file, taken = self._file(mark.minion), self._scratch()
+        with contextlib.suppress(FileNotFoundError):
+            # Move the file before reading it, because a worker may replace it at any moment.
+            file.replace(taken)
+            if _read(taken) == mark:
+                taken.unlink()
+            else:
+                taken.replace(file)
+
+    def _file(self, minion: str) -> pathlib.Path:
+        return self._folder / f"{hashlib.sha256(json.dumps(minion).encode()).hexdigest()}.json"
+
+    def _scratch(self) -> pathlib.Path:
+        return self._folder / f"{os.getpid()}-{threading.get_ident()}.tmp"
+
+
+def _read(file: pathlib.Path) -> Mark | None:
+    try:
+        found = json.loads(file.read_bytes())
+        return Mark(str(found["minion"]), int(found["at_ms"]), str(found["cause"]))
+    except FileNotFoundError:
+        return None
+    except (ValueError, KeyError, TypeError):
+        log.warning("Colonnade: removed the damaged mark %s; run saltutil.refresh_pillar", file)
+        file.unlink(missing_ok=True)
+        return None
+'''
+
+
 # === lib/masking.py ===================================================================================================
 _COPIES["colonnade_salt.lib.masking"] = r'''
 """Masks the secret fields in a value that Salt compiled, using pillar-api's description of each field."""
@@ -1941,6 +2092,181 @@ def translate(redis, error):
             f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
         )
     return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")
+'''
+
+
+# === lib/report.py ====================================================================================================
+_COPIES["colonnade_salt.lib.report"] = r'''
+"""Tells Colonnade what only this host of the master knows: its faults, its failed requests and its accepted keys."""
+
+import collections
+import json
+import logging
+import re
+import socket
+import time
+from collections.abc import Iterable
+from typing import Any
+
+from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES, seal_of, send_request
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.marks import Mark, Marks
+from colonnade_salt.lib.options import given_options, master_token, read_options
+from colonnade_salt.lib.redis_client import import_redis
+
+log = logging.getLogger(__name__)
+
+Fields = dict[str, Any]
+
+# A page holds about 200 keys.
+KEY_PAGES = 10
+WAIT_S = 10
+# Mergers up to 0.5.0 refuse reports, and audit each refusal.
+REFUSED_PAUSE_S = 3600
+# A minion that is up is retried at least once an hour, so an older mark says nothing about today's faults.
+RECENT_MS = 3_900_000
+# Leaves room for the seal, the time, and a page's upper bound.
+_SPARE_BYTES = 800
+_MAX_ID_BYTES = 255
+_UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
+_CONNECTION_OPTIONS = (
+    *("master", "host", "port", "unix_socket", "username", "password", "password_file"),
+    *("tls", "sentinel", "bridge_key", "max_queue"),
+)
+
+
+class Reporter:
+    """Sends one host's reports. Lists that are too long for one report continue in the next."""
+
+    def __init__(self, opts: Fields) -> None:
+        self._opts = opts
+        self._failures_after = ""
+        self._keys_after = ""
+        self._behind_after: str | None = None
+        self._accepted_at = self._refused_at = float("-inf")
+
+    def send(self) -> list[str]:
+        """Send a report, and return the minions whose refresh was lost. Raises ``ColonnadeError``."""
+        now = time.monotonic()
+        # During a rolling upgrade, only some mergers refuse.
+        if now - self._refused_at < REFUSED_PAUSE_S < now - self._accepted_at:
+            return []
+        try:
+            behind = self._report(_Channel(self._opts))
+        except ColonnadeError as error:
+            if error.code != "bad_request":
+                raise
+            self._refused_at = now
+            log.warning("Colonnade: a merger refused this master's report, and may need an upgrade: %s", error.detail)
+            return []
+        self._accepted_at = now
+        return behind
+
+    def _report(self, channel: "_Channel") -> list[str]:
+        summary: Fields = {"behind_after": self._behind_after} if self._behind_after else {}
+        keys = None
+        try:
+            read_options(self._opts, (), given_options(self._opts))
+        except ColonnadeError as error:
+            summary["config_fault"] = _as_line(error.detail)
+        try:
+            keys = AcceptedKeys(self._opts)
+        except ColonnadeError as error:
+            summary["keys_fault"] = _as_line(error.detail)
+        reply = self._send_summary(channel, summary)
+        self._behind_after = reply.get("behind_after")
+        if keys is not None:
+            self._send_keys(channel, keys)
+        return [minion for minion in reply.get("behind", ()) if isinstance(minion, str)]
+
+    def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
+        marks, now_ms = self._read_marks(), int(time.time() * 1000)
+        # A mark from the future has no known age, and would override every later success.
+        marks = [mark for mark in marks if mark.at_ms <= now_ms]
+        causes = collections.Counter(mark.cause for mark in marks if now_ms - mark.at_ms < RECENT_MS)
+        summary["causes"] = [{"cause": cause, "count": count} for cause, count in causes.most_common(32)]
+        rest = [mark for mark in marks if mark.minion > self._failures_after] or marks
+        entries = ({"id": mark.minion, "cause": mark.cause, "age_ms": now_ms - mark.at_ms} for mark in rest)
+        failures, last = _fill(entries, channel.room_beside(summary))
+        reply = channel.ask({"summary": {**summary, "failures": failures}})
+        self._failures_after = last
+        return reply
+
+    def _read_marks(self) -> list[Mark]:
+        try:
+            return [mark for mark in Marks(self._opts["cachedir"]).read_all() if _is_sendable(mark.minion)]
+        except OSError as error:
+            log.error("Colonnade: cannot report the failed requests: %s", describe_unexpected(error))
+            return []
+
+    def _send_keys(self, channel: "_Channel", keys: AcceptedKeys) -> None:
+        for _ in range(KEY_PAGES):
+            page: Fields = {"after": self._keys_after} if self._keys_after else {}
+            rest = (minion for minion in keys.ids if minion > self._keys_after and _is_sendable(minion))
+            page["accepted"], last = _fill(map(keys.describe, rest), channel.room_beside(page))
+            reply = channel.ask({"keys": {**page, "up_to": last} if last else page})
+            self._keys_after = reply.get("keys_up_to", last)
+            if not self._keys_after:
+                return
+
+
+class _Channel:
+    """Needs only the options for reaching Redis, so that a fault in any other one can be reported."""
+
+    def __init__(self, opts: Fields) -> None:
+        given = given_options(opts)
+        needed = {name: given[name] for name in _CONNECTION_OPTIONS if name in given}
+        self._conf = read_options({}, (), {**needed, "token": "unused", "budget_ms": WAIT_S * 1000})
+        self._redis, self._seal = import_redis(), seal_of(self._conf)
+        self._head: Fields = {"v": 1, "event": "master_status", "master": given["master"], "host": _host_name(opts)}
+        try:
+            self._head["token"] = master_token(given)
+        except ColonnadeError as error:
+            log.error("Colonnade: reporting without a token: %s", error.detail)
+            self._head["lacks"] = "identity" if "identity_file" in given else "token"
+
+    def room_beside(self, fields: Fields) -> int:
+        return int(MAX_REQUEST_BYTES - _SPARE_BYTES - len(_encode({**self._head, **fields})))
+
+    def ask(self, content: Fields) -> Fields:
+        data = _encode({**self._head, **content, "sent_at_ms": int(time.time() * 1000)})
+        if self._seal is not None:
+            data = self._seal.seal_request(data)
+        reply: Fields = send_request(self._redis, self._conf, self._seal, data, time.monotonic() + WAIT_S)[0]
+        return reply
+
+
+def _host_name(opts: Fields) -> str:
+    """Hosts can share a configuration, and masters can share a host, so neither name is unique by itself."""
+    host, own = socket.gethostname(), str(opts.get("id") or "").removesuffix("_master")
+    name = (own or host) if own.split(".")[0] in ("", host.split(".")[0]) else f"{own}@{host}"
+    return re.sub(r"[^A-Za-z0-9_.@-]", "_", name)[-128:]
+
+
+def _fill(entries: Iterable[Fields], room: int) -> tuple[list[Fields], str]:
+    """Return the entries that fit in ``room`` bytes, and the last one's ID, which is empty if none was left over."""
+    page: list[Fields] = []
+    for entry in entries:
+        room -= len(_encode(entry)) + 1
+        if room < 0 and page:
+            return page, page[-1]["id"]
+        page.append(entry)
+    return page, ""
+
+
+def _encode(fields: Fields) -> bytes:
+    return json.dumps(fields, separators=(",", ":"), ensure_ascii=False).encode()
+
+
+def _is_sendable(minion: str) -> bool:
+    """Colonnade cannot have a minion with any other ID."""
+    return not _UNSENDABLE.search(minion) and 0 < len(minion.encode()) <= _MAX_ID_BYTES
+
+
+def _as_line(text: str) -> str:
+    return _UNSENDABLE.sub(" ", text)[:500]
 '''
 
 
