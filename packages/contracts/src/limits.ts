@@ -120,6 +120,8 @@ export const LIMITS = {
   diffBytes: 1024 * 1024,
   /** Number of minions at which a master stops registering new ones automatically. `MINIONS_PER_MASTER` changes it. */
   minionsPerMaster: 10_000,
+  /** Unregistered minions per master whose failed requests `health` remembers. */
+  refusedNames: 20,
   /** New minions per master per minute. `MINIONS_PER_MINUTE` changes it. */
   minionsPerMinute: 600,
   /** Items in one request to crypto-kms. */

@@ -24,7 +24,7 @@ export type * from './port-keys.ts';
 export type { StateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type { RecordsWithHistory, State } from './records/former.ts';
-export type { MinionStateRow, ReportRow } from './records/minion-states.ts';
+export type { MinionStateRow, RefusedMinion, ReportRow } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export { deferredOf, type Proposed, readProposed, writeProposed } from './records/proposed.ts';
 export type * from './records/records.ts';

@@ -74,11 +74,11 @@ test('a busy merger postpones its report, but not for long', async () => {
   assert.equal(await round(), 2000);
 });
 
-test('refused IDs take no room, and outcomes beyond the limit are counted as dropped', async () => {
+test('refused IDs take little room, and outcomes beyond the limit are counted as dropped', async () => {
   const { world, outcomes, note, take } = start();
   for (let i = 0; i < 100_000; i++) note(`stranger-${i}`, { code: 'unknown_minion', answer: undefined });
   for (let i = 0; i < LIMITS.unsentOutcomes + 3; i++) note(`web-${i}`);
   note('web-0');
   await outcomes.sendIfDue();
-  assert.deepEqual([take().length, world.dropped], [LIMITS.unsentOutcomes, 3]);
+  assert.deepEqual([take().length, world.dropped], [LIMITS.unsentOutcomes, 3 + LIMITS.refusedNames]);
 });

@@ -21,6 +21,8 @@ export type Ended = {
   master: string;
   minionId: string;
   pillarenv: string;
+  /** False if the master asked on its own behalf, as a runner does. */
+  register?: boolean | undefined;
   durationMs: number;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   error?: ColonnadeError | undefined;
@@ -54,9 +56,19 @@ const TEXT_CHARS = 300;
 export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: Deps): Outcomes {
   const unsent = new Map<string, MinionOutcome>();
   const served = new Map<string, number>();
+  /** Each master's unregistered minions since the last complete round. */
+  const strangers = new Map<string, Set<string>>();
   let requests = 0;
   /** When the last complete round began. No unsent outcome is older. */
   let sentUpToMs = nowMs();
+
+  /** A master can make up any number of IDs, which must not crowd out the outcomes of real minions. */
+  function admitStranger({ master, minionId, register }: Ended): boolean {
+    const ids = strangers.get(master) ?? new Set();
+    if (register === false || ids.size >= LIMITS.refusedNames) return false;
+    strangers.set(master, ids.add(minionId));
+    return true;
+  }
 
   async function sendPart(part: readonly [string, MinionOutcome][], budgetMs: number): Promise<void> {
     const masters = Array.from(served, ([master, at_ms]) => ({ master, at_ms }));
@@ -74,16 +86,18 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
     for (let at = 0; at < all.length; at += LIMITS.pageRows)
       await sendPart(all.slice(at, at + LIMITS.pageRows), budgetMs);
     sentUpToMs = beganMs;
+    strangers.clear();
     onWaiting(0);
   }
 
   return {
     note(ended) {
-      const { master, minionId, pillarenv, code } = ended;
+      const { master, minionId, code } = ended;
       const endedMs = nowMs();
       requests += 1;
       if (code === 'ok') served.set(master, endedMs);
-      if (code === 'unknown_minion' || code === 'unknown_master' || isForTasks(pillarenv)) return;
+      if (code === 'unknown_master' || isForTasks(ended)) return;
+      if (code === 'unknown_minion' && !admitStranger(ended)) return;
       const key = `${master}/${minionId}`;
       if (unsent.size >= LIMITS.unsentOutcomes && !unsent.has(key)) return onDropped();
       // Use the time of arrival, because a merger that hung can finish after the one that took over its request.
@@ -112,8 +126,8 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
     events.outcome(ended);
     const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
     if (request === undefined || wasAnswered) return;
-    const { minion_id: minionId, pillarenv } = request;
-    outcomes.note({ master: entry.master, minionId, pillarenv, durationMs, code, error, answer });
+    const { minion_id: minionId, pillarenv, register } = request;
+    outcomes.note({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
   };
   return { ...events, outcome };
 }
@@ -132,9 +146,14 @@ export function notingSaltBox<E extends { ended(request: Request, outcome: Outco
   return { ...events, ended };
 }
 
-/** A request for task pillars alone says nothing about the minion's own pillar. */
-function isForTasks(pillarenv: string): boolean {
-  return pillarenv.startsWith('task:') && pillarenv.split(',').every((env) => parseEnv(env).kind === 'task');
+/**
+ * A request for task pillars alone says nothing about the minion's own pillar. Nor does the refusal of a pillarenv with
+ * a task in it, which is routine once the task has been canceled, has expired or was deleted.
+ */
+function isForTasks({ pillarenv, error }: Ended): boolean {
+  if (!pillarenv.includes('task:')) return false;
+  const areTasks = pillarenv.split(',').map((env) => parseEnv(env.trim()).kind === 'task');
+  return error?.reason === 'foreign_pillarenv' ? areTasks.includes(true) : !areTasks.includes(false);
 }
 
 function outcomeOf(ended: Ended, at_ms: number): MinionOutcome {

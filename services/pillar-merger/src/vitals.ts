@@ -43,7 +43,7 @@ export function createMergerVitals(config: MergerConfig, readChannels: () => Own
       return {
         ...(await readRedis()),
         bridge_keys: [...keys.values()],
-        master_tokens: Array.from(used.values(), ({ token }) => token),
+        master_tokens: Array.from(used.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
         ...readChannels(),
       };
     },

@@ -1,7 +1,7 @@
 import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
-import { allFields, show } from '../terminal/answers.ts';
+import { allFields, show, showTable, textOf } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
@@ -107,9 +107,22 @@ export const MASTERS = [
   }),
   apiCommand('master get', {
     summary: 'show a master and its token IDs',
+    details: 'On a terminal or with --json, it also shows the kind, expiry and last use of each token.',
     args,
     examples: [['master get salt-east', 'one master']],
     calls: 'GET /masters/:id',
+    async shows(session, master) {
+      const { credentials = [], ...fields } = master;
+      await show(session, master, () => allFields(fields));
+      if (!session.isForPerson || credentials.length === 0) return;
+      await session.out.line('');
+      await showTable(session, credentials, {
+        TOKEN: 'id',
+        KIND: 'kind',
+        EXPIRES: ({ kind, expires_at }) => (kind === 'identity' ? 'never' : textOf(expires_at)),
+        'LAST USED': 'last_used_at',
+      });
+    },
   }),
   apiCommand('master list', {
     summary: 'list Salt masters',

@@ -253,7 +253,7 @@ export const HEALTH_CHECKS = {
     kind: 'hook',
     needs: ['hook-runner'],
     limits: { pastMs: DAY_MS },
-    when: "a hook failed within the last {pastMs} and hasn't succeeded since, or an event's folder is unreadable",
+    when: "a hook failed within the last {pastMs} and hasn't succeeded since, or an event's folder is unreadable. A deletion hook counts only if it can't be started, or exits with 126 or 127",
     alert: 'HookFails',
     summary: 'A hook of @ failed.',
     rule: {
@@ -310,6 +310,14 @@ export const HEALTH_CHECKS = {
     when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion. The first `forbidden` for a new pillarenv counts as a typo, and is reported only if the minion asks for it again",
     alert: 'MinionsGotNoPillar',
     summary: 'Some minions got no pillar at their last request (@).',
+  },
+  unregistered: {
+    kind: 'service',
+    needs: ['store'],
+    limits: { failingMs: 60_000, recentMs: 7_200_000, pastMs: DAY_MS },
+    when: 'a new minion got no pillar within {recentMs}, and either its master is full or it has kept failing for {failingMs}. Other failures, and minions that their master is set to refuse, are listed under `warnings` for {pastMs}',
+    alert: 'NewMinionsGetNoPillar',
+    summary: 'New minions of master @ get no pillar.',
   },
   rejected: {
     kind: 'generation',
@@ -409,6 +417,14 @@ export const HEALTH_CHECKS = {
       severity: 'warning',
       runbook: 'docs/security/access.md#create-and-revoke-a-token',
     },
+  },
+  expired_token: {
+    kind: 'token',
+    needs: ['store'],
+    limits: { pastMs: DAY_MS },
+    when: "an expired API token was presented within {pastMs}, and hasn't been deleted. Sign-ins don't count",
+    alert: 'ExpiredTokenIsInUse',
+    summary: 'The token @ has expired, but is still in use.',
   },
   master_token: {
     kind: 'token',

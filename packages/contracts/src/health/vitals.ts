@@ -58,7 +58,9 @@ export const zVitals = z.object({
   /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
-  master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
+  master_tokens: z.array(
+    z.object({ master: z.string(), id: z.string(), ends_at_ms: int(), used_at_ms: int().optional() }),
+  ),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /** The flows that are failing, have items waiting or have dropped some. 0.4.0 and earlier send none. */

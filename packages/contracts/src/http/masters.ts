@@ -42,6 +42,16 @@ export const zMasterView = z.strictObject({
 });
 export const zMasterPage = pageOf(zMasterView);
 
+/** One of a master's token IDs. An `enrollment` becomes an `identity`, which doesn't expire, once a host has used it. */
+const zCredential = z.strictObject({
+  id: z.string(),
+  /** Null until its next use if it is from an earlier release, or the estate was restored. */
+  kind: z.enum(['token', 'enrollment', 'identity']).nullable(),
+  expires_at: zTime.nullable(),
+  last_used_at: zTime.nullable(),
+});
+export type CredentialKind = NonNullable<z.infer<typeof zCredential>['kind']>;
+
 /** A master's token, which is shown once and never stored. */
 export const zMasterToken = z.strictObject({
   jti: z.string(),
@@ -89,7 +99,7 @@ export const MASTER_OPERATIONS = [
     summary: 'Shows one master',
     permission: 'estate:read',
     scope: 'estate',
-    answer: zMasterView,
+    answer: zMasterView.extend({ credentials: z.array(zCredential).optional() }),
     example: { params: { id: 'salt-west' } },
   }),
   operation('PUT /masters/:id', {

@@ -22,6 +22,8 @@ export function guardEvidence(
       rights.toEvidence ? store.getMinionStates(of, minions) : none(minions),
     getMasterReports: (of, masters) =>
       rights.toEvidence ? store.getMasterReports(of, masters) : none(masters),
+    getCredentials: (of, ids) => (rights.toEvidence ? store.getCredentials(of, ids) : none(ids)),
+    getRefusedMinions: async (...asked) => (rights.toEvidence ? await store.getRefusedMinions(...asked) : []),
     countMinionStates: async (...asked) => (rights.toEvidence ? await store.countMinionStates(...asked) : 0),
     findMinionStates: async (...asked) => (rights.toEvidence ? await store.findMinionStates(...asked) : []),
     getReportedGeneration: async (of) =>

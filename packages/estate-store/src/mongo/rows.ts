@@ -15,6 +15,7 @@ import { readText } from '../records/text.ts';
 import type { ChangeKey } from '../records/traces.ts';
 import { minionCursor, readMinionCursor } from '../rules/page.ts';
 import { REVIEW_STEP } from '../rules/schema-number.ts';
+import { readClock } from './clock.ts';
 import type { Connection, HistoryDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
@@ -296,6 +297,18 @@ export function createRows(tables: Tables, within: object) {
       const found = await tables.changes.find({ tick: { $gt: Long.fromNumber(since) } }, within).toArray();
       const keys = new Set(found.flatMap((change) => change.keys));
       return keys.size > max ? undefined : ([...keys] as ChangeKey[]);
+    },
+    async readLastChanges(upTo, limit) {
+      const changes: { tick: number; key: ChangeKey }[] = [];
+      const newest = { ...within, sort: { tick: -1 }, batchSize: limit } as const;
+      for await (const { tick, keys } of tables.changes.find(
+        { tick: { $lte: Long.fromNumber(upTo) } },
+        newest,
+      )) {
+        for (const key of keys) changes.push({ tick: toNumber(tick), key: key as ChangeKey });
+        if (changes.length >= limit) break;
+      }
+      return { changes, floor: (await readClock(tables, within)).changesFloor };
     },
     async hasReviews() {
       const raised = { _id: 'clock', schema_version: { $gte: SCHEMA_VERSION + REVIEW_STEP } } as const;

@@ -1,11 +1,14 @@
 import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import { readChangeTicks } from '../reads/change-ticks.ts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 import { applyOutcome, applyVerdict } from '../rules/minion-state.ts';
 import { minionCursor } from '../rules/page.ts';
+import { type CredentialNote, noteCredentials } from './note-credentials.ts';
+import { noteRefused } from './note-refused.ts';
 
-/** Evidence about minions. Whatever concerns an unregistered minion or master is ignored. */
+/** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
 export type MinionNotes = {
   /** The estate's current clock. */
   clock: Clock;
@@ -13,6 +16,7 @@ export type MinionNotes = {
   outcomes?: readonly MinionOutcome[];
   /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
   masters?: readonly { id: string; servedAtMs?: number }[];
+  credentials?: readonly CredentialNote[];
   /** See `estateNoteVerdicts`. */
   generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
   /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
@@ -24,6 +28,7 @@ export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void>
   await noteStates(rows, notes);
   await noteMasters(rows, notes);
   await noteGenerationEnd(rows, notes);
+  await noteCredentials(rows, notes);
 }
 
 async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
@@ -44,9 +49,15 @@ async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
     changed.set(key, to(isKnown ? found : { master, id, incarnation, state: 'unknown', isRejected: false }));
   };
   for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
-  if (generation !== undefined)
+  if (generation !== undefined) {
+    const findTick = await readChangeTicks(
+      rows,
+      generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
+    );
     for (const verdict of generation.verdicts)
-      change(verdict, (row) => applyVerdict(row, verdict, generation.id));
+      change(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
+  }
+  await noteRefused(rows, notes, registered);
   await rows.putAll('minion_states', [...changed.values()]);
   for (const key of doubted.map(minionCursor))
     if (!registered.has(key)) await rows.delete('minion_states', key);

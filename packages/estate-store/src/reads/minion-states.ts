@@ -1,5 +1,12 @@
 import type { MinionFault, MinionStateName } from '@colonnade/contracts';
-import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import {
+  credentialKey,
+  GENERATIONS_KEY,
+  type MinionStateRow,
+  masterReportKey,
+  parseRefused,
+  refusedKey,
+} from '../records/minion-states.ts';
 import type { Where } from '../records/rows.ts';
 import { minionCursor } from '../rules/page.ts';
 import type { Read } from './records.ts';
@@ -18,6 +25,11 @@ const COUNT_MAX = 1_000_000;
 export function createStateReads(read: Read) {
   const ofThis = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
     row?.incarnation === incarnation ? row : undefined;
+  const getReports = (incarnation: string, keys: readonly string[]) =>
+    read(async (rows) => {
+      const found = await rows.getAll('reports', keys);
+      return keys.map((key) => ofThis(found.get(key), incarnation));
+    });
   return {
     /** Returns the row of each minion, in the same order. */
     getMinionStates: (incarnation: string, minions: readonly { master: string; id: string }[]) =>
@@ -32,11 +44,13 @@ export function createStateReads(read: Read) {
       read((rows) => rows.find('minion_states', { where: whereOf(incarnation, filter), limit })),
     /** Returns the report of each master, in the same order. */
     getMasterReports: (incarnation: string, masters: readonly string[]) =>
-      read(async (rows) => {
-        const keys = masters.map(masterReportKey);
-        const found = await rows.getAll('reports', keys);
-        return keys.map((key) => ofThis(found.get(key), incarnation));
-      }),
+      getReports(incarnation, masters.map(masterReportKey)),
+    /** Returns the latest failures of a master's unregistered minions. Some may have been registered since. */
+    getRefusedMinions: (incarnation: string, master: string) =>
+      read(async (rows) => parseRefused(await rows.get('reports', refusedKey(master)), incarnation)),
+    /** Returns the note about each of a master's token IDs, in the same order. */
+    getCredentials: (incarnation: string, ids: readonly string[]) =>
+      getReports(incarnation, ids.map(credentialKey)),
     /** Returns the last generation up to which no report is missing. */
     getReportedGeneration: (incarnation: string) =>
       read(async (rows) => ofThis(await rows.get('reports', GENERATIONS_KEY), incarnation)?.generation),

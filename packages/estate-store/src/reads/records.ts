@@ -41,7 +41,7 @@ export function createRecordReads(read: Read) {
         return (await rows.find('former', { where })).map(({ was }) => JSON.parse(was));
       }),
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
-    countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
+    countMinions: (of: { master?: string } = {}) => read((rows) => rows.count('minions', of, COUNT_MAX)),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.

@@ -1,4 +1,4 @@
-import type { MinionFault, MinionStateName } from '@colonnade/contracts';
+import type { CredentialKind, MinionFault, MinionStateName } from '@colonnade/contracts';
 
 /**
  * The known state of a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
@@ -26,7 +26,7 @@ export type MinionStateRow = {
   servedAtMs?: number;
   servedTick?: number;
   servedGeneration?: string;
-  /** The digest of the compiled pillar, and the clock and generation that first had it. */
+  /** The digest of the compiled pillar, the last tick that may have changed it, and the generation that first had it. */
   digest?: string;
   changedTick?: number;
   changedGeneration?: string;
@@ -38,7 +38,7 @@ export type MinionStateRow = {
 
 /** When a source last reported. Like `MinionStateRow`, this is evidence. */
 export type ReportRow = {
-  /** `master:ID` or `generations`. */
+  /** `master:ID`, `refused:MASTER`, `credential:ID` or `generations`. */
   id: string;
   incarnation: string;
   /** For a master: when it was first seen, and when it last got a pillar. */
@@ -46,7 +46,22 @@ export type ReportRow = {
   servedAtMs?: number;
   /** For `generations`: the last one up to which no report is missing. */
   generation?: string;
+  /** For `refused:`, a list of `RefusedMinion` as JSON, newest first. */
+  refused?: string;
+  /** For `credential:`, which describes one of a master's token IDs. An enrollment that was used is an `identity`. */
+  kind?: CredentialKind;
+  expiresAtMs?: number;
+  usedAtMs?: number;
 };
+
+/** An unregistered minion whose requests have failed from `sinceMs` to `atMs`, with the last cause. */
+export type RefusedMinion = { id: string; code: string; reason: string; sinceMs: number; atMs: number };
+
+export function parseRefused(row: ReportRow | undefined, incarnation: string): RefusedMinion[] {
+  return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];
+}
 
 export const GENERATIONS_KEY = 'generations';
 export const masterReportKey = (master: string): string => `master:${master}`;
+export const refusedKey = (master: string): string => `refused:${master}`;
+export const credentialKey = (id: string): string => `credential:${id}`;

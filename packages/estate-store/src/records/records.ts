@@ -410,6 +410,10 @@ const TABLES = {
     seenAtMs: 'time??',
     servedAtMs: 'time??',
     generation: 'text??',
+    refused: 'text??',
+    kind: 'text??',
+    expiresAtMs: 'time??',
+    usedAtMs: 'time??',
   },
   marks: {
     ...place,

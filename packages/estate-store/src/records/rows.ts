@@ -62,6 +62,14 @@ export type Rows = {
   readScopes(pillarenvs: readonly string[]): Await<Map<string, PillarRecord[]>>;
   /** Returns the keys that changed after a tick, or undefined if there are more than `max`. */
   readChanges(since: number, max: number): Await<readonly ChangeKey[] | undefined>;
+  /**
+   * Returns about `limit` of the newest changes up to a tick, newest first. Changes at or before `floor` are no longer
+   * stored.
+   */
+  readLastChanges(
+    upTo: number,
+    limit: number,
+  ): Await<{ changes: { tick: number; key: ChangeKey }[]; floor: number }>;
   /** Whether reviews are enabled, which is encoded in the schema number. See `REVIEW_STEP`. */
   hasReviews(): Await<boolean>;
   /** Not idempotent: call it only when `isOn` differs from the current setting. */

@@ -37,13 +37,18 @@ export function applyVerdict(
   row: MinionStateRow,
   { compiled, accepted, is_rejected: isRejected }: MinionVerdict,
   generation: string,
+  findTick: (minion: MinionStateRow, clock: number) => number,
 ): MinionStateRow {
   const next = { ...row, isRejected, rejectedGeneration: isRejected ? generation : undefined };
   if (compiled === undefined) return withState(next);
   const { digest, clock } = compiled;
   next.acceptedGeneration = accepted;
-  if (digest !== row.digest)
-    Object.assign(next, { digest, changedTick: clock, changedGeneration: generation });
+  if (digest !== row.digest) {
+    const tick = findTick(row, clock);
+    // If no write explains the new digest, as after an upgrade, the pillar may have changed at the last moment.
+    const changedTick = tick > (row.changedTick ?? 0) ? tick : clock;
+    Object.assign(next, { digest, changedTick, changedGeneration: generation });
+  }
   const mayBeFixed =
     !isRejected && (row.isRejected || (digest !== row.digest && clock > (row.failedTick ?? 0)));
   if (row.fault === 'data' && mayBeFixed) next.fault = 'passing';

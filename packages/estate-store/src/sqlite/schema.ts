@@ -373,6 +373,10 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
     served_at_ms INTEGER,
     generation TEXT
   ) STRICT`,
+  'reports.refused': 'ALTER TABLE reports ADD COLUMN refused TEXT',
+  'reports.kind': 'ALTER TABLE reports ADD COLUMN kind TEXT',
+  'reports.expires_at_ms': 'ALTER TABLE reports ADD COLUMN expires_at_ms INTEGER',
+  'reports.used_at_ms': 'ALTER TABLE reports ADD COLUMN used_at_ms INTEGER',
   // See rules/claims.ts. Claims are kept as long as the rows of `changes`.
   claims:
     'CREATE TABLE claims (tick INTEGER NOT NULL, claim TEXT NOT NULL, PRIMARY KEY (tick, claim)) STRICT, WITHOUT ROWID',

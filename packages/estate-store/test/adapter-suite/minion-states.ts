@@ -62,6 +62,68 @@ export function testMinionStates(create: h.CreateHarness): void {
     });
   });
 
+  test('only a write that can reach a minion makes it fall behind, whichever report comes first', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, note } = await prepare(store);
+      const register = (prefix: string, count: number) =>
+        h.writeTick(store, ...Array.from({ length: count }, (_, index) => h.putMinion('m1', prefix + index)));
+      await note({ outcomes: [served(1, clock.tick)] });
+      assert.equal(await note(compiled('g1', 'a', await register('a', 55))), 'current');
+
+      const shared = await h.writeTick(store, h.putCollection('all'));
+      assert.equal(await note(compiled('g2', 'b', await register('b', 55))), 'behind');
+      assert.equal(await note({ outcomes: [served(2, shared - 1)] }), 'behind');
+      assert.equal(await note({ outcomes: [served(3, shared)] }), 'current');
+
+      const record = { ...WEB, facts: null };
+      const own = await h.writeTick(store, { kind: 'inventory.put', expect: 'absent', record });
+      assert.equal(await note(compiled('g3', 'c', await register('c', 1))), 'behind');
+      assert.equal(await note({ outcomes: [served(4, own)] }), 'current');
+    });
+  });
+
+  test('the newest failures of unregistered minions are kept until they register or succeed', async () => {
+    await h.withStore(create, async (store) => {
+      const { incarnation, note } = await prepare(store);
+      const read = (master = 'm1') => store.getRefusedMinions(incarnation, master);
+      const strangers = Array.from({ length: 30 }, (_, index) => ({ ...failed(index), id: `new-${index}` }));
+      await note({ outcomes: [...strangers, failed(50), { ...failed(1), master: 'other' }] });
+      assert.deepEqual([(await read()).length, await read('other')], [20, []]);
+      await h.writeTick(store, h.putMinion('m1', 'new-29'));
+      const outcomes = [failed(60), served(60, 1), failed(60), served(0, 1)];
+      await note({ outcomes: outcomes.map((one, index) => ({ ...one, id: `new-${29 - index}` })) });
+      const [first, second] = await read();
+      assert.deepEqual(
+        [first?.id, first?.sinceMs, first?.atMs, second?.id],
+        ['new-27', NOW_MS + 27, NOW_MS + 60, 'new-26'],
+      );
+      assert.deepEqual(await store.getRefusedMinions('restored', 'm1'), []);
+    });
+  });
+
+  test("notes about a master's tokens last only as long as it lists them", async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, note } = await prepare(store);
+      const list = (expect: number, tokenIds: string[]) =>
+        h.writeTick(store, {
+          kind: 'master.put',
+          expect,
+          record: { id: 'm1', envs: [], onUnknownMinion: 'register', tokenIds },
+        });
+      const ids = ['kept', 'revoked', 'unlisted'];
+      const tick = await list(clock.tick, ['kept', 'revoked']);
+      await note({
+        credentials: ids.map((id) => ({ master: 'm1', id, kind: 'token', expiresAtMs: NOW_MS })),
+      });
+      await list(tick, ['kept']);
+      const found = await store.getCredentials(incarnation, ids);
+      assert.deepEqual(
+        found.map((one) => one?.expiresAtMs),
+        [NOW_MS, undefined, undefined],
+      );
+    });
+  });
+
   test('a minion that is served from generations is compared by their IDs', async () => {
     await h.withStore(create, async (store) => {
       const { note } = await prepare(store);

@@ -18,7 +18,7 @@ import {
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { SignJWT } from 'jose';
 import type { z } from 'zod';
-import { isLive, isSignIn } from './api-token.ts';
+import { isEnded, isLive, isSignIn } from './api-token.ts';
 import { looksLikeJwt, type Oidc } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
 import type { Access } from './rights.ts';
@@ -133,7 +133,12 @@ async function ofApiToken(
   const refuse = () => new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
-  if (!matches(record, token) || record === undefined || !isLive(record, nowMs)) throw refuse();
+  if (!matches(record, token) || record === undefined) throw refuse();
+  if (!isLive(record, nowMs)) {
+    // `health` reports a use after the expiry. Sign-ins are meant to run out.
+    if (!isSignIn(record) && !isEnded(record)) noteUse(record, nowMs);
+    throw refuse();
+  }
   // A sign-in obtained with an API token acts as that token, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
   if (holder === undefined || !isLive(holder, nowMs)) throw refuse();

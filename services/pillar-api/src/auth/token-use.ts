@@ -8,9 +8,14 @@ const REMEMBERED = 10_000;
 /** Records the last use of each API token in the background, at most once a minute. Failed writes are dropped. */
 export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
   const triedAtMs = new Map<string, number>();
-  return (token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'>, nowMs: number): void => {
+  return (
+    token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'> & { expiresAtMs?: number | undefined },
+    nowMs: number,
+  ): void => {
     const lastMs = Math.max(token.lastUsedAtMs ?? 0, triedAtMs.get(token.id) ?? 0);
-    if (nowMs - lastMs < EVERY_MS) return;
+    const { expiresAtMs = 0 } = token;
+    const isFirstSinceExpiry = lastMs < expiresAtMs && expiresAtMs <= nowMs;
+    if (nowMs - lastMs < EVERY_MS && !isFirstSinceExpiry) return;
     if (triedAtMs.size >= REMEMBERED) triedAtMs.clear();
     triedAtMs.set(token.id, nowMs);
     // Ignore the error: the readiness check and the request itself already report an unreachable store.

@@ -25,7 +25,7 @@ import { examineSubscribers, type SubscriberParts } from './subscriber-problems.
 
 export type Sources = SubscriberParts & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
-  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS'>;
+  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
   events: Pick<Events, 'examined' | 'jobFailed'>;
   references: ReferenceCache;
   evidence: Pick<StateEvidence, 'gap'>;

@@ -23,17 +23,18 @@ type Run = z.output<typeof zHookRunView>;
 type Hooks = Awaited<ReturnType<typeof readHooks>>;
 
 const DETAIL_CHARS = 400;
+/** A shell exits with 126 or 127 if it can't execute or find a command. Runs have their exit code only in `reason`. */
+const CANNOT_RUN = /^(?:exit code 12[67]|could not be started)\b/u;
 
 /** @throws ColonnadeError `unavailable` */
 export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
   const { events } = await bus.request(hooksList, {}, call);
-  // A hook that vetoes a deletion is doing its job.
-  const used = events.filter(
-    ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
-  );
+  const used = events.filter(({ hooks }) => hooks.length > 0);
   const histories = await Promise.all(
-    used.map(({ event }) => {
+    used.map(async ({ event, hooks }) => {
       const latest = { event, limit: LIMITS.healthHookRuns };
+      if (VETO_EVENTS.some((veto) => veto === event))
+        return { runs: findBrokenVetoes(hooks, (await bus.request(hooksHistory, latest, call)).runs) };
       return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((thrown: unknown) => {
         // An older hook-runner rejects `unresolved`.
         if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
@@ -43,6 +44,18 @@ export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
   );
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
   return { events, histories, last };
+}
+
+/**
+ * Returns the last run of each hook that could not do its check. A hook that vetoes a deletion is doing its job.
+ * @param runs newest first
+ */
+function findBrokenVetoes(hooks: HookFolder['hooks'], runs: readonly Run[]): Run[] {
+  return hooks.flatMap(({ name }) => {
+    const resultOf = (run: Run) => run.results.find(({ hook }) => hook === name);
+    const last = runs.find(resultOf);
+    return last !== undefined && CANNOT_RUN.test(resultOf(last)?.reason ?? '') ? last : [];
+  });
 }
 
 /** Reports hooks that failed in the past day and have not succeeded since. */

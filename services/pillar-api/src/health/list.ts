@@ -2,6 +2,7 @@ import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
+import { expiredTokens } from './expired-tokens.ts';
 import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
@@ -13,9 +14,11 @@ import { judgeOutbox } from './judge-outbox.ts';
 import { judgeRootKey } from './judge-root-key.ts';
 import { judgeRotations } from './judge-rotation.ts';
 import { judgeSaltBox, judgeSaltBoxListeners } from './judge-salt-box.ts';
+import { fillingLimits } from './limits.ts';
 import { judgeLockedOut } from './locked-out-masters.ts';
 import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
 import { judgeOlderMerges } from './older-merges.ts';
+import { refusedMinions } from './refused-minions.ts';
 import { judgeSilentMasters } from './silent-masters.ts';
 import { judgeMasterTokens, judgeTokens } from './token-ends.ts';
 import { unplacedMinions } from './unplaced-minions.ts';
@@ -52,18 +55,21 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'hook', part: 'hook-runner', run: ({ hooks }) => hooks && judgeHooks(hooks) },
   { name: 'generation', part: 'hook-runner', run: ({ hooks }) => hooks && judgeGeneration(hooks) },
   { name: 'token', needs: ['store'], run: judgeTokens },
+  expiredTokens,
   { name: 'master_token', part: 'masters', needs: ['store'], run: judgeMasterTokens },
   { name: 'disk', part: 'store', needs: ['store'], run: judgeStoreDisk },
   { name: 'outbox', part: 'pillar-api', run: judgeOutbox },
   { name: 'references', needs: ['store'], run: ({ keep }) => keep(trackReferences)() },
   { name: 'rejected', part: 'hook-runner', run: ({ fleet }) => fleet && judgeRejected(fleet) },
   { name: 'failed_minions', part: 'masters', run: ({ fleet }) => fleet && judgeFailedMinions(fleet) },
+  refusedMinions,
   { name: 'minion_states', run: ({ fleet }) => judgeGap(fleet?.gap) },
   { name: 'silent_master', part: 'masters', run: judgeSilentMasters },
   { name: 'locked_out', part: 'masters', run: judgeLockedOut },
   { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
   { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
   { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
+  fillingLimits,
   { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];

@@ -1,6 +1,7 @@
 import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
+import { noteCredential } from '../minions/master-credentials.ts';
 import type { Events } from '../telemetry.ts';
 import type { Seen } from './evidence.ts';
 import { judgeEnd } from './judge-ends.ts';
@@ -35,12 +36,19 @@ export async function judgeTokens({ store }: Seen): Promise<Finding[]> {
   return ends.map(({ id, atMs }) => ({ ...judgeEnd('token', id, atMs), permission: 'token:read' }));
 }
 
-export async function judgeMasterTokens({ store, vitals }: Seen): Promise<Finding[]> {
+export async function judgeMasterTokens({ store, events, vitals }: Seen): Promise<Finding[]> {
   const tokens: Finding[] = [];
-  const inUse = new Map(vitals.flatMap((one) => one.master_tokens).map((token) => [token.id, token]));
-  for (const { master, id, ends_at_ms } of inUse.values()) {
+  const uses = vitals
+    .flatMap((one) => one.master_tokens)
+    .sort((a, b) => (a.used_at_ms ?? 0) - (b.used_at_ms ?? 0));
+  const inUse = new Map(uses.map((token) => [token.id, token]));
+  for (const { master, id, ends_at_ms, used_at_ms: usedAtMs } of inUse.values()) {
     const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
-    if (isValid) tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+    if (!isValid) continue;
+    tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+    // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
+    if (usedAtMs !== undefined)
+      void noteCredential(store, events, { master, id, kind: 'token', expiresAtMs: ends_at_ms, usedAtMs });
   }
   return tokens;
 }

@@ -15,12 +15,23 @@ import { noteAcceptedKey } from '../http/key-rates.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { readOwnPillars } from '../identity/own-pillars.ts';
+import { noteCredential } from '../minions/master-credentials.ts';
 import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { viewIssued } from '../tasks/task-identities.ts';
 import type { Parts } from './parts.ts';
 
 /** Routes that workloads call with their own identity. */
-export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] {
+export function identityRoutes({ estate, kms, rates, events }: Parts): readonly Route[] {
+  // Renewals count too, in case an earlier release enrolled the host, or the first note was lost.
+  const noteUse = (workload: Workload, id: string | undefined): void => {
+    if (workload.kind !== 'master' || id === undefined) return;
+    void noteCredential(estate.store, events, {
+      master: workload.master,
+      id,
+      kind: 'identity',
+      usedAtMs: Date.now(),
+    });
+  };
   return [
     implement('GET /identity', async ({ principal }) => {
       const { sub, workload, sid = null, jti, expiresAtMs } = requireIdentity(principal).identity;
@@ -35,19 +46,22 @@ export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] 
         return { body: viewIssued(await kms.deliverTask({ token, ...delivery }, call)) };
       }
       if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
+      else noteUse(identity.workload, identity.sid);
       return { body: viewIssued(await kms.renewWorkload({ token, ...body }, call)) };
     }),
     implement('POST /identity/enrol', async ({ principal, body: { secret } = {}, call }) => {
       const [token, sid = ''] = requireCredential(principal, ENROLMENT_TOKEN, 'a one-time token');
       const issued = await kms.enrol({ token, secret }, call).catch(refuseCredential);
+      noteUse(issued.workload, sid);
       return {
         body: { ...viewIssued(issued), workload: issued.workload, key: secret && hostKey(sid, secret) },
       };
     }),
     implement('POST /identity/token', async ({ principal, call }) => {
-      const [key] = requireCredential(principal, HOST_KEY, 'a host key from POST /identity/enrol');
+      const [key, sid] = requireCredential(principal, HOST_KEY, 'a host key from POST /identity/enrol');
       const issued = await kms.useHostKey(key, call).catch(refuseCredential);
       noteAcceptedKey(rates, key);
+      noteUse(issued.workload, sid);
       return { body: viewIssued(issued) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {

@@ -1,22 +1,37 @@
 import { randomUUID } from 'node:crypto';
-import { type Call, ColonnadeError, LIMITS, missing, type Workload } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  type CredentialKind,
+  LIMITS,
+  missing,
+  type Workload,
+} from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { masterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { serveField, viewTime } from '../estate/view-fields.ts';
+import { serveField, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
 import { createRedisUser } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
+import {
+  type Credential,
+  hasExpired,
+  noteCredential,
+  readCredentials,
+} from '../minions/master-credentials.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
-export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
+export function masterRoutes({ estate, kms, config, events }: Parts): readonly Route[] {
+  const noteIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
+    noteCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
   const masters = recordsOf(estate, {
     what: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
@@ -43,6 +58,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
         events: [masterEvent('master.registered', record)],
       });
       const { clock } = await revokeQuietly(kms, principal, token.jti, call, written);
+      await noteIssued(id, 'token', token.jti, token.expires_at);
       const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
       const bridge = {
         ...(await createRedisUser(id, config.redisUsersDir)),
@@ -54,7 +70,11 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       'GET /masters',
       masters.list(async (page) => cutPage(await estate.store.listMasters(), page, ({ id }) => id)),
     ),
-    implement('GET /masters/:id', masters.get),
+    implement('GET /masters/:id', async (input) => {
+      const { body } = await masters.get(input);
+      const credentials = await readCredentials(estate.store, { id: body.id, tokenIds: body.token_ids });
+      return { body: { ...body, credentials: credentials.map(viewCredential) } };
+    }),
     implement(
       'PUT /masters/:id',
       masters.change(async ({ tick: expect, serve, ...before }, { body }) => {
@@ -99,10 +119,11 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      checkRoom(master);
+      await makeRoom({ estate, kms }, input, master);
       const token = await issueToken(kms, principal, master.id, body?.token_lifetime_s, call);
       const written = addToken(estate, input.actor, master.id, token.jti);
       await revokeQuietly(kms, principal, token.jti, call, written);
+      await noteIssued(master.id, 'token', token.jti, token.expires_at);
       return { body: token, location: `/masters/${master.id}/tokens/${token.jti}` };
     }),
     implement('DELETE /masters/:id/tokens/:jti', async (input) => {
@@ -120,11 +141,12 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
     implement('POST /masters/:id/enrolments', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      checkRoom(master);
+      await makeRoom({ estate, kms }, input, master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
       // An unlisted token is useless, so no cleanup is needed if this write fails.
       await addToken(estate, input.actor, master.id, view.id);
+      await noteIssued(master.id, 'enrollment', view.id, view.expires_at);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
   ];
@@ -162,6 +184,34 @@ export async function requireMaster(estate: Estate, id: string): Promise<MasterR
   if (master === undefined)
     throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
   return master;
+}
+
+function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) {
+  return {
+    id,
+    kind: kind ?? null,
+    expires_at: viewOptionalTime(expiresAtMs),
+    last_used_at: viewOptionalTime(usedAtMs),
+  };
+}
+
+/**
+ * If the master's list is full, removes its expired tokens and the enrollments that expired unused.
+ * @throws ColonnadeError `conflict` if there are none
+ */
+async function makeRoom(
+  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
+  { principal, actor, call }: { principal: Principal; actor: Actor; call: Call },
+  master: MasterRecord,
+): Promise<void> {
+  if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
+  const expired = (await readCredentials(estate.store, master)).filter(hasExpired).map(({ id }) => id);
+  if (expired.length === 0) return checkRoom(master);
+  // An ID that is no longer listed can't be revoked later, so don't rely on the expiry alone.
+  await Promise.all(expired.map((id) => kms.revokeIdentity(principal, id, call)));
+  await changeTokens(estate, actor, master.id, (latest) =>
+    latest.tokenIds.filter((id) => !expired.includes(id)),
+  );
 }
 
 function checkRoom(master: MasterRecord): void {

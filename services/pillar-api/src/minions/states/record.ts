@@ -42,7 +42,7 @@ export function reportRoutes(store: EstateStore): readonly Route[] {
  * @throws ColonnadeError `unavailable`
  */
 export async function noteRefusedInventory(
-  store: Pick<EstateStore, 'getMinion' | 'snapshot' | 'noteMinions'>,
+  store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
   { principal, error, body }: Refusal,
 ) {
   const at_ms = Date.now();
@@ -53,7 +53,7 @@ export async function noteRefusedInventory(
     () => true,
     () => false,
   );
-  if (!isAllowed || (await store.getMinion(master, id)) === undefined) return;
+  if (!isAllowed) return;
   const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, REASON_CHARS);
   const fault = error.retryable ? 'passing' : 'refusal';
   await noteMinions(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });

@@ -1,0 +1,51 @@
+import type { MinionOutcome } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts/basics';
+import { parseRefused, type RefusedMinion, refusedKey } from '../records/minion-states.ts';
+import type { Rows } from '../records/rows.ts';
+import type { Clock } from '../records/traces.ts';
+import { minionCursor, splitMinionKey } from '../rules/page.ts';
+
+/**
+ * Keeps the latest failures of each master's unregistered minions, which have no state of their own.
+ * @param registered minions that are known to be registered, as `master/id`. Their earlier failures are removed
+ */
+export async function noteRefused(
+  rows: Rows,
+  {
+    clock: { incarnation },
+    nowMs,
+    outcomes = [],
+  }: { clock: Clock; nowMs: number; outcomes?: readonly MinionOutcome[] },
+  registered: ReadonlySet<string>,
+): Promise<void> {
+  const unregistered = outcomes.filter((one) => !registered.has(minionCursor(one)));
+  const byMaster = Map.groupBy(unregistered, ({ master }) => master);
+  const masters = await rows.keepKnown('masters', [...byMaster.keys()]);
+  for (const key of registered) masters.add(splitMinionKey(key).master);
+  const stored = await rows.getAll('reports', [...masters].map(refusedKey));
+  const changed = [...masters].flatMap((master) => {
+    const before = parseRefused(stored.get(refusedKey(master)), incarnation);
+    const waiting = before.filter(({ id }) => !registered.has(minionCursor({ master, id })));
+    const refused = JSON.stringify(applyOutcomes(waiting, byMaster.get(master) ?? [], nowMs));
+    return refused === JSON.stringify(before) ? [] : { id: refusedKey(master), incarnation, refused };
+  });
+  await rows.putAll('reports', changed);
+}
+
+function applyOutcomes(
+  before: readonly RefusedMinion[],
+  outcomes: readonly MinionOutcome[],
+  nowMs: number,
+): RefusedMinion[] {
+  // If the clock was set back, a failure must not stay newer than everything that follows.
+  const byId = new Map(before.map((one) => [one.id, { ...one, atMs: Math.min(one.atMs, nowMs) }]));
+  for (const outcome of outcomes) {
+    const { id } = outcome;
+    const atMs = Math.min(outcome.at_ms, nowMs);
+    const { sinceMs = atMs, atMs: lastMs = 0 } = byId.get(id) ?? {};
+    if (lastMs > atMs) continue;
+    if ('fault' in outcome) byId.set(id, { id, code: outcome.code, reason: outcome.reason, sinceMs, atMs });
+    else byId.delete(id);
+  }
+  return [...byId.values()].sort((a, b) => b.atMs - a.atMs).slice(0, LIMITS.refusedNames);
+}

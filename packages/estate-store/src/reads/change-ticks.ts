@@ -1,0 +1,48 @@
+import { parseEnv } from '@colonnade/contracts/basics';
+import type { Rows } from '../records/rows.ts';
+import type { ChangeKey } from '../records/traces.ts';
+import { minionCursor } from '../rules/page.ts';
+
+/** Returns the last tick up to `clock` that may have changed a minion's pillar. It can be too late, but never too early. */
+type FindChangeTick = (minion: { master: string; id: string }, clock: number) => number;
+
+/** The last shared change is usually among the first few, unless many minions are registering. */
+const FEW_CHANGES = 32;
+const MANY_CHANGES = 4096;
+const EVERYONE = '*';
+
+/**
+ * Dates the changes to pillars that were compiled at these clocks. The clock itself is no such date, because every
+ * write advances it, including the registration of another minion.
+ */
+export async function readChangeTicks(rows: Rows, clocks: readonly number[]): Promise<FindChangeTick> {
+  if (clocks.length === 0) return (_, clock) => clock;
+  const [first, last] = [Math.min(...clocks), Math.max(...clocks)];
+  const few = await readWindow(rows, last, FEW_CHANGES);
+  const isEnough = few.byReach.get(EVERYONE)?.some(({ tick }) => tick <= first);
+  const { byReach, floor } = isEnough ? few : await readWindow(rows, last, MANY_CHANGES);
+  return (minion, clock) => {
+    const ticks = [EVERYONE, minion.master, minionCursor(minion)].map(
+      (reach) => byReach.get(reach)?.find(({ tick }) => tick <= clock)?.tick ?? 0,
+    );
+    return Math.min(clock, Math.max(floor, ...ticks));
+  };
+}
+
+/** Anything may have changed at or before the returned `floor`. */
+async function readWindow(rows: Rows, upTo: number, limit: number) {
+  const { changes, floor } = await rows.readLastChanges(upTo, limit);
+  const byReach = Map.groupBy(changes, ({ key }) => reachOf(key));
+  return { byReach, floor: Math.max(floor, changes[limit - 1]?.tick ?? 0) };
+}
+
+/** Returns whose own pillar a change can affect: `master/id`, a master's ID, `EVERYONE`, or undefined for nobody. */
+function reachOf(key: ChangeKey): string | undefined {
+  if (key === 'collections') return EVERYONE;
+  if (key.startsWith('task:')) return undefined;
+  const name = key.slice(key.indexOf(':') + 1);
+  if (!key.startsWith('scope:')) return name;
+  const env = parseEnv(name);
+  if (env.kind === 'task' || env.kind === 'task_tpl') return undefined;
+  return env.kind === 'minion' ? minionCursor({ master: env.master, id: env.minionId }) : EVERYONE;
+}

@@ -1,0 +1,60 @@
+import type { Check } from '@colonnade/bus/health-checks';
+import { describeProblem, type Finding, HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
+import type { RefusedMinion } from '@colonnade/estate-store';
+import { readClock } from '../minions/states/record.ts';
+import type { Seen } from './evidence.ts';
+import { adviseRoom } from './limits.ts';
+
+const { failingMs, recentMs, pastMs } = HEALTH_CHECKS.unregistered.limits;
+const CAUSES_NAMED = 5;
+
+export const refusedMinions: Check<Seen> = {
+  name: 'unregistered',
+  part: 'masters',
+  needs: ['store'],
+  async run(seen) {
+    const { incarnation } = await readClock(seen.store);
+    const findings: Finding[] = [];
+    for (const master of seen.fleet?.masters ?? [])
+      findings.push(...(await judgeMaster(seen, incarnation, master)));
+    return findings;
+  },
+};
+
+async function judgeMaster({ store, config }: Seen, incarnation: string, master: string): Promise<Finding[]> {
+  const recent = (await store.getRefusedMinions(incarnation, master)).filter(
+    ({ atMs }) => Date.now() - atMs < pastMs,
+  );
+  const registered = await Promise.all(recent.map(({ id }) => store.getMinion(master, id)));
+  const refused = recent.filter((_, index) => registered[index] === undefined);
+  if (refused.length === 0) return [];
+  const isFull = (await store.countMinions({ master })) >= config.minionsPerMaster;
+  const title = `New minions of the master ${master} get no pillar`;
+  const advice = new Set(refused.map((one) => advise(master, one, isFull)));
+  const detail = `${describe(refused)}. ${[...advice].join(' ')}`;
+  const found = { check: 'unregistered', about: master } as const;
+  if (refused.some((one) => isFailing(one, isFull)))
+    return [{ ...found, problem: { urgency: 'now', title, detail } }];
+  return [{ ...found, warning: describeProblem({ title, detail }) }];
+}
+
+/** A master that is set to refuse unknown minions is doing its job, and a single failure may have passed. */
+function isFailing({ code, sinceMs, atMs }: RefusedMinion, isFull: boolean): boolean {
+  if (code === 'unknown_minion' || Date.now() - atMs > recentMs) return false;
+  return isFull || atMs - sinceMs >= failingMs;
+}
+
+function describe(refused: readonly RefusedMinion[]): string {
+  const causes = Array.from(
+    Map.groupBy(refused, ({ reason }) => reason.replace(/\.$/u, '')),
+    ([cause, some]) => `${some.map(({ id }) => id).join(', ')}: ${cause}`,
+  );
+  const isCut = causes.length > CAUSES_NAMED || refused.length >= LIMITS.refusedNames;
+  return causes.slice(0, CAUSES_NAMED).join('; ') + (isCut ? '; and possibly others' : '');
+}
+
+function advise(master: string, { code }: RefusedMinion, isFull: boolean): string {
+  if (code === 'unknown_minion')
+    return `Register a host with "colonnade minion set ${master} ID", or delete its Salt key.`;
+  return isFull ? adviseRoom(master) : 'Once the cause is fixed, refresh their pillars.';
+}
