@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Answer, Item } from '@colonnade/api-client';
 import { ColonnadeError, matchesGlob, plural, quantity } from '@colonnade/contracts';
 import { closest } from '@colonnade/contracts/closest';
@@ -10,6 +9,7 @@ import { showTable, textOf } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
+import { withinRate } from '../within-rate.ts';
 import { readModel } from './minion-model.ts';
 
 const ARGS = {
@@ -237,15 +237,4 @@ function write(session: Session, one: Change): Promise<Answer<'PUT /masters/:mas
       headers: conditionOn(one.etag),
     }),
   );
-}
-
-/** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
-async function withinRate<T>(session: Session, send: () => Promise<T>): Promise<T> {
-  try {
-    return await send();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
-    await sleep(1000, undefined, { signal: session.signal });
-    return await withinRate(session, send);
-  }
 }

@@ -1,10 +1,10 @@
 // Scripts take an empty `minion list --state` as proof that a change has arrived, so it must rest on some minions.
-import type { Answer } from '@colonnade/api-client';
+import type { Answer, Query } from '@colonnade/api-client';
 import { ColonnadeError, LIMITS, permissionsOf } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 type Api = ReturnType<Session['api']>;
-type Selection = Record<'master' | 'collection' | 'search' | 'state', string | undefined>;
+type Selection = Omit<Query<'GET /minions'>, 'limit' | 'cursor'>;
 
 export function readMinions(
   api: Api,

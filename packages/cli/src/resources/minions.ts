@@ -7,6 +7,7 @@ import { usageError } from '../errors.ts';
 import { LIMIT_OPTION, showPages, showWarned, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
+import { spanOf } from '../terminal/option-values.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
@@ -32,6 +33,22 @@ const COLUMNS_WITH_STATE = {
       : lacking
         ? `lacks generation ${lacking}`
         : textOf(undefined)),
+} as const;
+
+/** Scripts compare the state, so only a terminal adds what became of the minion's key. */
+const COLUMNS_FOR_PERSON = {
+  ...COLUMNS_WITH_STATE,
+  STATE: ({ state, key_gone_since: gone, key_changed_at: changed }: Minion) =>
+    textOf(state) + (gone ? ' (gone)' : changed ? ' (re-keyed)' : ''),
+} as const;
+
+const COLUMNS_WITH_KEY = {
+  MASTER: 'master',
+  ID: 'id',
+  STATE: 'state',
+  'UNSEEN SINCE': 'unseen_since',
+  'KEY GONE': 'key_gone_since',
+  'KEY CHANGED': 'key_changed_at',
 } as const;
 
 export const MINIONS = [
@@ -84,14 +101,6 @@ export const MINIONS = [
       return { ...facts, master, minion_id: id };
     },
   }),
-  apiCommand('minion delete', {
-    group: 'register minions, and put them into collections',
-    summary: 'delete a minion that has no pillars',
-    args,
-    examples: [['minion delete salt-east shop-1.example --yes', 'without asking']],
-    asks: ({ id }) => `delete minion ${id}`,
-    calls: 'DELETE /masters/:master/minions/:id',
-  }),
   apiCommand('minion diff', {
     summary: "compare a minion's last two compiled pillars",
     details:
@@ -133,7 +142,7 @@ export const MINIONS = [
     path: 'minion list',
     summary: 'list minions, and whether each has its current pillar',
     details:
-      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state. A change counts only once its generation has ended, so run "generation run --wait" before you poll. With --state, the command fails if there is no minion to judge.',
+      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state, --gone, --rekeyed or --unseen. A change counts only once its generation has ended, so run "generation run --wait" before you poll. With --state, the command fails if there is no minion to judge.',
     args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
@@ -142,18 +151,38 @@ export const MINIONS = [
         value: 'STATES',
         help: `only minions in these states, separated by commas: ${MINION_STATES.join(', ')}`,
       },
+      gone: { help: 'only minions whose Salt key is gone' },
+      'not-gone': { help: 'leave out minions whose Salt key is gone' },
+      rekeyed: { help: 'only minions whose Salt key has changed' },
+      unseen: { value: 'SPAN', help: 'only minions that have made no request for this long, such as 30d' },
       ...LIMIT_OPTION,
     },
     examples: [
       ['minion list', 'the minions of all masters'],
       ['minion list --search shop', 'by part of the ID'],
-      ['minion list --state behind,failed,rejected,unknown', 'those that may lack their current pillar'],
+      [
+        'minion list --state behind,failed,rejected,unknown --not-gone',
+        'those that may lack their current pillar',
+      ],
+      ['minion list --unseen 30d', 'those that may have been retired'],
       ['minion list salt-east --collection shop', 'the members of a collection on one master'],
     ],
-    run(session, { args: { master }, options: { collection, search, state, limit } }) {
+    run(session, { args: { master }, options }) {
+      const { collection, search, state, gone, 'not-gone': notGone, rekeyed, unseen, limit } = options;
+      if (gone && notGone) throw usageError('use either --gone or --not-gone, not both');
       // Scripts rely on the columns of earlier releases.
-      const columns = session.isForPerson || state !== undefined ? COLUMNS_WITH_STATE : COLUMNS;
-      const selection = { master, collection, search, state };
+      const piped = state === undefined ? COLUMNS : COLUMNS_WITH_STATE;
+      const columns =
+        gone || rekeyed || unseen ? COLUMNS_WITH_KEY : session.isForPerson ? COLUMNS_FOR_PERSON : piped;
+      const selection = {
+        master,
+        collection,
+        search,
+        state,
+        gone: gone ? 'true' : notGone ? 'false' : undefined,
+        rekeyed: rekeyed ? 'true' : undefined,
+        unseen_s: unseen === undefined ? undefined : spanOf('unseen', unseen),
+      } as const;
       let isEmpty = true;
       const read = async (asked: { limit: number; cursor: string | undefined }) => {
         const page = await readMinions(session.api(), selection, asked);

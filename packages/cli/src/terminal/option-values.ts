@@ -73,6 +73,15 @@ export function secondsIfGiven(option: string, text: string | undefined): bigint
   );
 }
 
+/**
+ * Converts a span such as `30d` to seconds. It needs a unit, because `30` was hardly meant as seconds.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function spanOf(option: string, text: string): string {
+  if (/^[1-9]\d{0,3}[smhdw]$/u.test(text)) return String(secondsIfGiven(option, text));
+  throw usageError(`--${option}: "${text}" is not a span such as 12h, 30d or 8w`);
+}
+
 /** The values of a repeatable option, or undefined if it was not given. */
 export function listIfGiven(texts: readonly string[]): string[] | undefined {
   return texts.length === 0 ? undefined : [...texts];

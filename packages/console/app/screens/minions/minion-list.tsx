@@ -5,22 +5,30 @@ import { PAGE_ROWS, usePages } from '../../api/load.ts';
 import { address, go, linkTo } from '../../lib/address.ts';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
-import { StateCell } from './state.tsx';
+import { HOST_FILTERS, StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
-  const { q, master, state } = address.value.query;
+  const { q, master, state, host = '' } = address.value.query;
   const search = q?.trim() || undefined;
   const loaded = usePages(
     (cursor, signal) =>
       call('GET /minions', {
-        query: { search, master, collection, state, cursor, limit: cursor ? PAGE_ROWS : '100' },
+        query: {
+          search,
+          master,
+          collection,
+          state,
+          ...HOST_FILTERS[host]?.query,
+          cursor,
+          limit: cursor ? PAGE_ROWS : '100',
+        },
         signal,
       }),
-    [search, master, collection, state],
+    [search, master, collection, state, host],
   );
   if (loaded.data?.length === 0 && loaded.more === undefined) {
-    if (search || master || state) return <p class="none">No minions match this filter.</p>;
+    if (search || master || state || host) return <p class="none">No minions match this filter.</p>;
     if (collection) return <p class="none">This collection has no direct members.</p>;
     return <NoMinions />;
   }

@@ -1,3 +1,4 @@
+import type { Query } from '@colonnade/api-client';
 import type { MinionStateName } from '@colonnade/contracts';
 import { call } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
@@ -15,30 +16,57 @@ const STATES: Record<MinionStateName, { label: string; says: string }> = {
   unknown: { label: 'Unknown', says: 'Whether it has its current pillar is unknown.' },
 };
 
-/** Filters the list by the state in the URL. */
+/** Filters the list by state, and by what became of the host. */
 export function StateChoice() {
   return (
+    <>
+      <Choice name="state" label="State" all="All states" choices={STATES} />
+      <Choice name="host" label="Host" all="All hosts" choices={HOST_FILTERS} />
+    </>
+  );
+}
+
+type ChoiceProps = { name: string; label: string; all: string; choices: Record<string, { label: string }> };
+
+function Choice({ name, label, all, choices }: ChoiceProps) {
+  return (
     <select
-      aria-label="State"
-      value={address.value.query.state ?? ''}
-      onChange={({ currentTarget }) => setQuery({ state: currentTarget.value })}
+      aria-label={label}
+      value={address.value.query[name] ?? ''}
+      onChange={({ currentTarget }) => setQuery({ [name]: currentTarget.value })}
     >
-      <option value="">All states</option>
-      {Object.entries(STATES).map(([state, { label }]) => (
-        <option key={state} value={state}>
-          {label}
+      <option value="">{all}</option>
+      {Object.entries(choices).map(([value, choice]) => (
+        <option key={value} value={value}>
+          {choice.label}
         </option>
       ))}
     </select>
   );
 }
 
+/** The values of `host` in the URL, with their queries. */
+export const HOST_FILTERS: Record<string, { label: string; query: Query<'GET /minions'> }> = {
+  present: { label: 'Not gone', query: { gone: 'false' } },
+  gone: { label: 'Gone', query: { gone: 'true' } },
+  rekeyed: { label: 'Re-keyed', query: { rekeyed: 'true' } },
+  unseen: { label: 'Unseen for 30 days', query: { unseen_s: String(30 * 86_400) } },
+};
+
 /** A minion's state in a list, with the cause of a failure or the time of its last request. */
-export function StateCell({ state = 'unknown', error, last_request_at: at }: Minion) {
+export function StateCell(minion: Minion) {
+  const {
+    state = 'unknown',
+    error,
+    last_request_at: at,
+    key_gone_since: gone,
+    key_changed_at: changed,
+  } = minion;
   const note = error?.message ?? (at === undefined ? 'no request yet' : `asked ${formatAgo(at)}`);
   return (
     <span class={`minion-state is-${state}`} title={note}>
-      <em>{STATES[state]?.label ?? state}</em> <small>{note}</small>
+      <em>{STATES[state]?.label ?? state}</em>
+      {gone ? ' (gone)' : changed && ' (re-keyed)'} <small>{note}</small>
     </span>
   );
 }
@@ -68,6 +96,29 @@ export function StateLine({ master, id }: { master: string; id: string }) {
           {rejecting ? 'Rejected' : 'Changed'} on {formatExact(generation)}
         </a>
       )}
+      <KeyNotes {...minion} />
     </section>
+  );
+}
+
+function KeyNotes({ key_gone_since: gone, key_changed_at: changed, master_silent_since: silent }: Minion) {
+  return (
+    <>
+      {gone && (
+        <div>
+          <b>Its Salt key has been gone since {formatExact(gone)}.</b> If the host is retired, remove it with{' '}
+          <code>colonnade minion delete</code>.
+        </div>
+      )}
+      {changed && !gone && (
+        <div>
+          <b>Its Salt key changed on {formatExact(changed)}.</b> Its secrets stay the same until you rotate
+          them.
+        </div>
+      )}
+      {silent && (
+        <div>Its master has been silent since {formatExact(silent)}, so this may be out of date.</div>
+      )}
+    </>
   );
 }

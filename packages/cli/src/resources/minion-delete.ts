@@ -1,0 +1,195 @@
+import type { Item } from '@colonnade/api-client';
+import { ColonnadeError, type ErrorCode, quantity } from '@colonnade/contracts';
+import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
+import { defineCommand, type Options } from '../command.ts';
+import { EXIT, exitCodeOf, usageError } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { allFields, show, showTable } from '../terminal/answers.ts';
+import { spanOf } from '../terminal/option-values.ts';
+import { createProgress } from '../terminal/output.ts';
+import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { withinRate } from '../within-rate.ts';
+import { checkEmptyList } from './minion-selection.ts';
+
+const GET = 'GET /masters/:master/minions/:id';
+const DELETE = 'DELETE /masters/:master/minions/:id';
+const OPTIONS = {
+  unseen: { value: 'SPAN', help: 'delete the minions that have made no request for this long, such as 30d' },
+  gone: { help: 'with --unseen: only those whose Salt key has been gone for that long too' },
+  'dry-run': { help: 'with --unseen: only list them, without asking hooks or protections' },
+  ...IF_MATCH_OPTION,
+  ...YES_OPTION,
+} as const;
+
+const COLUMNS = {
+  MASTER: 'master',
+  ID: 'id',
+  'UNSEEN SINCE': 'unseen_since',
+  'KEY GONE': 'key_gone_since',
+  ACTION: 'action',
+  REASON: 'reason',
+} as const;
+
+/** These errors concern one minion. Any other would stop the rest as well. */
+const REFUSALS: readonly ErrorCode[] = ['conflict', 'forbidden', 'precondition_failed', 'unprocessable'];
+
+type Minion = Item<'GET /minions'>;
+type Given = Options<typeof OPTIONS>;
+/** `isGone` means that the key has been gone for the whole span. */
+type Step = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
+
+export const MINION_DELETE = [
+  defineCommand({
+    path: 'minion delete',
+    group: 'register minions, and put them into collections',
+    summary: 'delete a minion that has no pillars, or all that are retired',
+    details:
+      'With --unseen, the command lists the minions, asks, and deletes them one by one, along with their generated values. --yes deletes only those whose Salt key has been gone for the whole span; the others need confirmation on a terminal. Minions of a silent master are kept. If a hook, a protection or its own pillars keep a minion, the command continues with the rest, and then fails.',
+    args: {
+      master: { help: 'logical master (with --unseen, the default is all masters)', optional: true },
+      id: { help: 'minion', optional: true },
+    },
+    options: OPTIONS,
+    examples: [
+      ['minion delete salt-east shop-1.example --yes', 'without asking'],
+      ['minion delete --unseen 30d --dry-run', 'preview a cleanup'],
+      ['minion delete --unseen 30d --yes', 'from cron: only minions whose key has been gone for 30 days'],
+    ],
+    calls: DELETE,
+    async run(session, { args: { master, id }, options }) {
+      const { unseen } = options;
+      if (unseen !== undefined && id === undefined)
+        return await deleteUnseen(session, master, unseen, options);
+      if (unseen !== undefined || master === undefined || id === undefined)
+        throw usageError('name either a master and a minion, or a span such as --unseen 30d');
+      await deleteNamed(session, { master, id }, options);
+      return EXIT.ok;
+    },
+  }),
+];
+
+async function deleteNamed(
+  session: Session,
+  params: { master: string; id: string },
+  options: Given,
+): Promise<void> {
+  if (options.gone || options['dry-run'])
+    throw usageError('--gone and --dry-run need --unseen instead of a minion');
+  const api = session.api();
+  await confirm(`delete minion ${params.id}`, options.yes);
+  const etag = options['if-match'] ?? (await api.call(GET, { params })).etag;
+  await api.call(DELETE, { params, headers: conditionOn(etag) });
+  await show(session, { id: params.id }, allFields);
+}
+
+async function deleteUnseen(
+  session: Session,
+  master: string | undefined,
+  span: string,
+  options: Given,
+): Promise<number> {
+  const { out, json, review } = session;
+  const { 'dry-run': dryRun, yes } = options;
+  if (review !== undefined || options['if-match'] !== undefined)
+    throw usageError(`--${review ?? 'if-match'} takes one minion, so name it instead of using --unseen`);
+  const steps = await plan(session, master, span, options);
+  const doomed = steps.filter(({ action }) => action === 'delete');
+  const asks = !dryRun && !yes && canAsk();
+  if (!json) await showTable(session, steps.map(viewStep), COLUMNS);
+  // Whoever confirms must see the names, even if the table went to a file.
+  if (asks && !session.isForPerson)
+    for (const { minion, reason } of doomed) out.note(`${nameOf(minion)}: ${reason}`);
+  if (!dryRun && doomed.length > 0) await confirm(describeDeletion(doomed, span), yes);
+  const code = dryRun ? EXIT.ok : await deleteAll(session, doomed);
+  const count = doomed.filter(({ action }) => action === 'delete').length;
+  if (json) await out.json({ dry_run: dryRun, items: steps.map(viewStep) });
+  else out.note(`${count} of ${quantity(steps.length, 'minion')} ${dryRun ? 'would be deleted' : 'deleted'}`);
+  return code;
+}
+
+/** The server measures both spans, so that a wrong date on this host can't delete a minion early. */
+async function plan(
+  session: Session,
+  master: string | undefined,
+  span: string,
+  { gone: onlyGone, yes }: Given,
+): Promise<Step[]> {
+  const api = session.api();
+  const query = { master, unseen_s: spanOf('unseen', span) };
+  const gone = await api.readAll('GET /minions', { ...query, gone_s: query.unseen_s });
+  const minions = onlyGone ? gone : await api.readAll('GET /minions', query);
+  if (minions.length === 0) {
+    // Unlike the list of all minions, this one fails for a mistyped master.
+    if (master !== undefined)
+      await api.call('GET /masters/:master/minions', { params: { master }, query: { limit: '1' } });
+    await checkEmptyList(session, query);
+  }
+  const goneSince = new Map(gone.map((one) => [nameOf(one), one.key_gone_since]));
+  return minions.map((minion) => {
+    const { key_gone_since: since, master_silent_since: silent } = minion;
+    const isGone = since !== undefined && since === goneSince.get(nameOf(minion));
+    if (silent !== undefined) return { minion, isGone, action: 'keep', reason: 'its master is silent' };
+    if (isGone) return { minion, isGone, action: 'delete', reason: 'its key is gone' };
+    const reason = since === undefined ? 'only unseen' : `key gone for less than ${span}`;
+    if (!yes && canAsk()) return { minion, isGone, action: 'delete', reason };
+    return { minion, isGone, action: 'keep', reason: `${reason}; confirm on a terminal, without --yes` };
+  });
+}
+
+function describeDeletion(doomed: readonly Step[], span: string): string {
+  const unsure = doomed.filter(({ isGone }) => !isGone).length;
+  const including = unsure === 0 ? '' : `, including ${unsure} whose Salt key has not been gone for ${span}`;
+  return `delete ${quantity(doomed.length, 'minion with its', 'minions with their')} generated values${including}`;
+}
+
+/**
+ * Changes the step of each refused minion to `keep`.
+ * @returns the exit code
+ */
+async function deleteAll(session: Session, doomed: readonly Step[]): Promise<number> {
+  let code: number = EXIT.ok;
+  using progress = createProgress();
+  for (const [done, step] of doomed.entries()) {
+    const count = `${done} of ${quantity(doomed.length, 'minion')}`;
+    progress.say(count);
+    try {
+      await deleteUnchanged(session, step.minion);
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError && REFUSALS.includes(thrown.code))) {
+        session.out.note(`stopped at ${nameOf(step.minion)}, after ${count}`);
+        throw thrown;
+      }
+      Object.assign(step, { action: 'keep', reason: thrown.message });
+      session.out.note(`kept ${nameOf(step.minion)}: ${thrown.message}`);
+      code = exitCodeOf(thrown);
+    }
+  }
+  return code;
+}
+
+/** A host can come back while the user reads the list, which doesn't change its ETag. */
+async function deleteUnchanged(session: Session, listed: Minion): Promise<void> {
+  const params = { master: listed.master, id: listed.id };
+  const latest = await withinRate(session, () => session.api().tryCall(GET, { params }));
+  if (latest === undefined) return;
+  const evidence = ['unseen_since', 'key_gone_since', 'master_silent_since'] as const;
+  if (evidence.some((field) => latest[field] !== listed[field]))
+    throw new ColonnadeError(
+      'conflict',
+      'its last request, its key or its master has changed since it was listed',
+    );
+  await withinRate(session, () => session.api().call(DELETE, { params, headers: conditionOn(listed.etag) }));
+}
+
+const nameOf = ({ master, id }: Minion): string => `${master}/${id}`;
+
+function viewStep({ minion: { master, id, unseen_since, key_gone_since }, action, reason }: Step) {
+  return {
+    master,
+    id,
+    unseen_since: unseen_since ?? null,
+    key_gone_since: key_gone_since ?? null,
+    action,
+    reason,
+  };
+}

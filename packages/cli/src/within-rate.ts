@@ -1,0 +1,14 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Session } from './session.ts';
+
+/** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
+export async function withinRate<T>(session: Session, send: () => Promise<T>): Promise<T> {
+  try {
+    return await send();
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
+    await sleep(1000, undefined, { signal: session.signal });
+    return await withinRate(session, send);
+  }
+}

@@ -1,0 +1,21 @@
+import { openSqliteStore } from '@colonnade/estate-store';
+import { readClock } from '../../services/pillar-api/src/minions/states/record.ts';
+
+/** The minions that got a pillar on one day, and those that the master listed with their first key or a new one. */
+type Day = { daysAgo: number; served?: string[]; keys?: string[]; newKeys?: string[] };
+
+/** Stores the evidence that a master would have left over some days, oldest first. */
+export async function writePast(storePath: string, master: string, days: readonly Day[]): Promise<void> {
+  await using store = await openSqliteStore({ path: storePath });
+  const clock = await readClock(store);
+  for (const { daysAgo, served = [], keys, newKeys = [] } of days) {
+    const nowMs = Date.now() - daysAgo * 86_400_000;
+    const outcomes = served.map((id) => ({ master, id, at_ms: nowMs, clock: clock.tick }));
+    await store.noteMinions({ clock, nowMs, outcomes, masters: [{ id: master, servedAtMs: nowMs }] });
+    if (keys === undefined) continue;
+    const accepted = [...keys, ...newKeys]
+      .sort()
+      .map((id) => ({ id, fingerprint: keys.includes(id) ? 'aa' : 'bb' }));
+    await store.noteMinions({ clock, nowMs, status: { master, host: 'a', keys: { accepted } } });
+  }
+}
