@@ -404,6 +404,13 @@ groups:
         annotations:
           summary: "Some minions got no pillar at their last request ({{ $labels.about }})."
           runbook: docs/reference/health.md
+      - alert: NewMinionsGetNoPillar
+        expr: max by (about) (colonnade_health_problem{check="unregistered"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "New minions of master {{ $labels.about }} get no pillar."
+          runbook: docs/reference/health.md
       - alert: PoliciesAreRejected
         expr: max by (about) (colonnade_health_problem{check="rejected"})
         for: 2m
@@ -471,6 +478,13 @@ groups:
         annotations:
           summary: "The token {{ $labels.token }} expires within 14 days."
           runbook: docs/security/access.md#create-and-revoke-a-token
+      - alert: ExpiredTokenIsInUse
+        expr: max by (about) (colonnade_health_problem{check="expired_token"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The token {{ $labels.about }} has expired, but is still in use."
+          runbook: docs/reference/health.md
       - alert: MasterTokenExpires
         expr: max by (about) (colonnade_health_problem{check="master_token"})
         for: 2m

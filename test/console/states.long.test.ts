@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
+import { ANY, ok } from '../../services/pillar-api/test/reviewers.ts';
+import { writePast } from '../support/fleet-past.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
 import { MASTER, SHOP } from './estate.ts';
@@ -68,6 +70,26 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
     await world.api.call('POST', '/tokens', fromPlain({ sub: 'sender', inventories_of: MASTER }));
     await tab.go('tokens');
     await tab.row(`inventories of ${MASTER}`).waitFor();
+  });
+
+  test('gone and re-keyed minions are marked, and can be filtered', async () => {
+    const keys = ['rebuilt-1', 'retired-1'];
+    await world.addMaster('old');
+    for (const id of keys) await writeEstate(world.api).minion('old', id, []);
+    await writePast(world.stack.storePath, 'old', [{ daysAgo: 2, keys }, { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] }]);
+    await tab.go('minions');
+    await tab.row('(re-keyed)').waitFor();
+    await tab.page.getByLabel('Host', { exact: true }).selectOption('Gone');
+    await tab.row('rebuilt-1').waitFor({ state: 'detached' });
+    await tab.row('(gone)').click();
+    await tab.sees('Its Salt key has been gone since');
+    await tab.go('minions/old/rebuilt-1');
+    await tab.sees('Its Salt key changed on');
+    // The following tests count the estate's minions.
+    await tab.go('tokens');
+    const admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
+    for (const id of keys) await ok(admin, `DELETE /masters/old/minions/${id}`, undefined, ANY);
+    await ok(admin, 'DELETE /masters/old', undefined, ANY);
   });
 
   testPillars(() => ({ world, tab }));

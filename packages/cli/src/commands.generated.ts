@@ -44,6 +44,7 @@ export const COMMAND_SOURCES: readonly Source[] = [
   [['key'], async () => (await import('./resources/keys.ts')).KEYS],
   [['master'], async () => (await import('./resources/masters.ts')).MASTERS],
   [['minion'], async () => (await import('./resources/memberships.ts')).MEMBERSHIPS],
+  [['minion'], async () => (await import('./resources/minion-delete.ts')).MINION_DELETE],
   [['inventory', 'minion'], async () => (await import('./resources/minions.ts')).MINIONS],
   [['audit', 'health', 'minion', 'pillar'], async () => (await import('./resources/overview.ts')).OVERVIEW],
   [['pillar'], async () => (await import('./resources/pillar-edit.ts')).pillarEdit],

@@ -148,11 +148,12 @@ function describeDeletion(doomed: readonly Step[], span: string): string {
  */
 async function deleteAll(session: Session, doomed: readonly Step[]): Promise<number> {
   let code: number = EXIT.ok;
-  using progress = createProgress();
   for (const [done, step] of doomed.entries()) {
     const count = `${done} of ${quantity(doomed.length, 'minion')}`;
-    progress.say(count);
     try {
+      // The progress line must be cleared before a refusal is printed.
+      using progress = createProgress();
+      progress.say(count);
       await deleteUnchanged(session, step.minion);
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError && REFUSALS.includes(thrown.code))) {

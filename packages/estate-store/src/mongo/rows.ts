@@ -15,8 +15,7 @@ import { readText } from '../records/text.ts';
 import type { ChangeKey } from '../records/traces.ts';
 import { minionCursor, readMinionCursor } from '../rules/page.ts';
 import { REVIEW_STEP } from '../rules/schema-number.ts';
-import { readClock } from './clock.ts';
-import type { Connection, HistoryDocument, Tables } from './connection.ts';
+import type { ClockDocument, Connection, HistoryDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
@@ -308,7 +307,8 @@ export function createRows(tables: Tables, within: object) {
         for (const key of keys) changes.push({ tick: toNumber(tick), key: key as ChangeKey });
         if (changes.length >= limit) break;
       }
-      return { changes, floor: (await readClock(tables, within)).changesFloor };
+      const clock = (await tables.meta.findOne({ _id: 'clock' }, within)) as ClockDocument | null;
+      return { changes, floor: clock === null ? upTo : toNumber(clock.changes_floor) };
     },
     async hasReviews() {
       const raised = { _id: 'clock', schema_version: { $gte: SCHEMA_VERSION + REVIEW_STEP } } as const;

@@ -71,9 +71,10 @@ export function masterRoutes({ estate, kms, config, events }: Parts): readonly R
       masters.list(async (page) => cutPage(await estate.store.listMasters(), page, ({ id }) => id)),
     ),
     implement('GET /masters/:id', async (input) => {
-      const { body } = await masters.get(input);
-      const credentials = await readCredentials(estate.store, { id: body.id, tokenIds: body.token_ids });
-      return { body: { ...body, credentials: credentials.map(viewCredential) } };
+      const master = await masters.find(input);
+      const view = viewMaster(master, await estate.incarnation());
+      const credentials = await readCredentials(estate.store, master);
+      return { body: { ...view, credentials: credentials.map(viewCredential) } };
     }),
     implement(
       'PUT /masters/:id',

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import { type Answers, runWithStub } from './stub-api.ts';
+
+const LONG_AGO = '2020-01-01T00:00:00.000Z';
+const gone = (id: string) => ({ master: 'lab', id, etag: '"1"', unseen_since: LONG_AGO, key_gone_since: LONG_AGO });
+
+function cleanUp(answers: Answers) {
+  const page = { items: [gone('a'), gone('b')], next_cursor: null };
+  return runWithStub('minion delete --unseen 1m --gone --yes --json'.split(' '), {
+    [`GET /minions?unseen_s=60&gone_s=60&limit=${LIMITS.pageRows}`]: { body: page },
+    'GET /masters/lab/minions/a': { body: gone('a') },
+    'GET /masters/lab/minions/b': { body: gone('b') },
+    'DELETE /masters/lab/minions/b': { status: 204, body: undefined },
+    ...answers,
+  });
+}
+
+test('a host that comes back after it was listed is kept', async () => {
+  const back = { ...gone('a'), key_gone_since: undefined };
+  const { thrown, code, changes, text } = await cleanUp({ 'GET /masters/lab/minions/a': { body: back } });
+  assert.deepEqual([thrown, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
+  assert.match(text, /"action":"keep","id":"a".*"action":"delete","id":"b"/u);
+});
+
+test('an outage stops the cleanup, and says where', async () => {
+  const body = { code: 'unavailable', detail: 'hook-runner does not answer', status: 503 };
+  const { thrown, changes, notes } = await cleanUp({ 'DELETE /masters/lab/minions/a': { status: 503, body } });
+  assert.match(String(thrown), /hook-runner/u);
+  assert.ok(!changes.includes('DELETE /masters/lab/minions/b'));
+  assert.equal(notes, 'stopped at lab/a, after 0 of 2 minions\n');
+});
