@@ -21,7 +21,7 @@ export type Ended = {
   master: string;
   minionId: string;
   pillarenv: string;
-  /** False if the master asked on its own behalf, as a runner does. */
+  /** False if the master has no accepted key for the minion. */
   register?: boolean | undefined;
   durationMs: number;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
@@ -159,8 +159,12 @@ function isForTasks({ pillarenv, error }: Ended): boolean {
 function outcomeOf(ended: Ended, at_ms: number): MinionOutcome {
   const { master, minionId: id, code, answer } = ended;
   const pillarenv = clipText(ended.pillarenv, TEXT_CHARS);
-  if (code !== 'ok' || answer === undefined) return { master, id, at_ms, pillarenv, ...failureOf(ended) };
-  return { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };
+  const outcome: MinionOutcome =
+    code !== 'ok' || answer === undefined
+      ? { master, id, at_ms, pillarenv, ...failureOf(ended) }
+      : { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };
+  if (ended.register === false) outcome.is_keyless = true;
+  return outcome;
 }
 
 const OUTAGES: ReadonlySet<BridgeErrorCode> = new Set([

@@ -3,13 +3,14 @@ import { readChangeTicks } from '../reads/change-ticks.ts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { applyOutcome, applyVerdict } from '../rules/minion-state.ts';
+import { applyOutcome, applyVerdict, blankState } from '../rules/minion-state.ts';
 import { minionCursor } from '../rules/page.ts';
 import { type CredentialNote, noteCredentials } from './note-credentials.ts';
 import { noteRefused } from './note-refused.ts';
+import { noteStatus, type StatusNotes } from './note-status.ts';
 
 /** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
-export type MinionNotes = {
+export type MinionNotes = StatusNotes & {
   /** The estate's current clock. */
   clock: Clock;
   nowMs: number;
@@ -27,6 +28,7 @@ export type MinionNotes = {
 export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void> {
   await noteStates(rows, notes);
   await noteMasters(rows, notes);
+  await noteStatus(rows, notes);
   await noteGenerationEnd(rows, notes);
   await noteCredentials(rows, notes);
 }
@@ -46,7 +48,7 @@ async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
     if (!registered.has(key)) return;
     const found = changed.get(key) ?? stored.get(key);
     const isKnown = found?.incarnation === incarnation;
-    changed.set(key, to(isKnown ? found : { master, id, incarnation, state: 'unknown', isRejected: false }));
+    changed.set(key, to(isKnown ? found : blankState({ master, id }, incarnation, nowMs)));
   };
   for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
   if (generation !== undefined) {
