@@ -59,9 +59,12 @@ const STATE_FIELD = `Only minions in one of these states, separated by commas: $
 const FILTER_FIELDS = {
   state: STATE_FIELD,
   gone: '`true` for only the minions whose Salt key is gone, or `false` to leave them out.',
+  gone_s: 'Only minions whose Salt key has been gone for at least this many seconds.',
   rekeyed: '`true` for only the minions whose Salt key has changed, or `false` to leave them out.',
   unseen_s: 'Only minions that have made no request for at least this many seconds.',
 };
+
+const zSecondsText = z.string().regex(/^[0-9]{1,10}$/u, 'must be a whole number of seconds');
 
 export const zMinionQuery = z.strictObject({
   collection: zCollectionId.optional(),
@@ -74,10 +77,8 @@ export const zMinionQuery = z.strictObject({
     .optional(),
   gone: z.enum(['true', 'false']).optional(),
   rekeyed: z.enum(['true', 'false']).optional(),
-  unseen_s: z
-    .string()
-    .regex(/^[0-9]{1,10}$/u, 'must be a whole number of seconds')
-    .optional(),
+  gone_s: zSecondsText.optional(),
+  unseen_s: zSecondsText.optional(),
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),
 });

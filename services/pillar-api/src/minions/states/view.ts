@@ -21,7 +21,9 @@ export type StatusParts = {
 export type WithStatus = MinionRecord & { status: MinionStatus };
 
 /** The query parameters that select minions by their status. */
-export type StatusQuery = { [Name in 'state' | 'gone' | 'rekeyed' | 'unseen_s']?: string | undefined };
+export type StatusQuery = {
+  [Name in 'state' | 'gone' | 'gone_s' | 'rekeyed' | 'unseen_s']?: string | undefined;
+};
 
 /** Caps the pages scanned for one response, in case few minions are in the wanted states. */
 const PAGES = 40;
@@ -73,10 +75,12 @@ function viewLife(
   };
 }
 
-function testsOf({ state, gone, rekeyed, unseen_s }: StatusQuery) {
+function testsOf({ state, gone, gone_s, rekeyed, unseen_s }: StatusQuery) {
   const tests: ((status: MinionStatus) => boolean)[] = [];
   if (state !== undefined) tests.push((one) => state.split(',').includes(one.state));
   if (gone !== undefined) tests.push((one) => String('key_gone_since' in one) === gone);
+  if (gone_s !== undefined)
+    tests.push((one) => Date.now() - Date.parse(one.key_gone_since ?? '') >= 1000 * Number(gone_s));
   if (rekeyed !== undefined) tests.push((one) => String('key_changed_at' in one) === rekeyed);
   if (unseen_s !== undefined)
     tests.push((one) => Date.now() - Date.parse(one.unseen_since ?? '') >= 1000 * Number(unseen_s));
