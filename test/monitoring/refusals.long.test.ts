@@ -37,8 +37,9 @@ const sender = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 
 const idle = await ok(admin, 'POST /tokens', { sub: 'idle', roles: ['viewer'], ...SHORTEST });
 const enrolled = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
 const identity = await ok({ ...admin, token: String(enrolled.token) }, 'POST /identity/enrol');
-for (let count = 0; count < 13; count++) await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
-const last = await ok(admin, 'POST /masters/lab/tokens', { token_lifetime_s: 60 });
+for (let count = 0; count < 12; count++) await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
+await ok(admin, 'POST /masters/lab/tokens', { token_lifetime_s: 60 });
+const last = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
 const untilExpired = () =>
   waitFor('the tokens to expire', async () => Date.now() > Date.parse(String(last.expires_at)), PATIENT);
 
