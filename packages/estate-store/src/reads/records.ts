@@ -46,7 +46,7 @@ export function createRecordReads(read: Read) {
         async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
       ),
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
-    countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
+    countMinions: (of: { master?: string } = {}) => read((rows) => rows.count('minions', of, COUNT_MAX)),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.
