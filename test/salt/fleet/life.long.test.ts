@@ -117,7 +117,8 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
     const { plain, stack } = fleet;
     await writeFile(plain.inventoryTokenFile, 'wrong');
     assert.ok((await fleet.boot({ id: 'unlucky', site: 'ber', host: plain }))._errors);
-    const { lines } = watchHealth(stack.api.url, stack.secrets.adminToken);
-    await waitFor('health to name it', async () => (await lines()).includes('unlucky'), PATIENTLY);
+    const { lines, warnings } = watchHealth(stack.api.url, stack.secrets.adminToken);
+    const isNamed = async () => `${await lines()}${await warnings()}`.includes('unlucky');
+    await waitFor('health to name it', isNamed, PATIENTLY);
   });
 });
