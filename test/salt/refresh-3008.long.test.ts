@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -81,12 +82,19 @@ describe('the engines of a sealed master with an identity refresh pillars and de
       limitMs: 180_000,
       everyMs: 1000,
     });
+  const untilRetried = () => {
+    const cwd = path.join(salt.dir, 'master', 'cache');
+    const areGone = () => globSync('colonnade-marks/*.json', { cwd }).length === 0;
+    return waitFor('the marks to go', areGone, { limitMs: 180_000 });
+  };
   const setWitness = (text: string) => writeFile(path.join(salt.dir, 'pillars', 'app.sls'), witness(text));
   const ofMinion = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
 
   test('changing one pillar refreshes only its minion', async () => {
     motd = (await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello')).pid;
     for (const minion of [WEB, DB]) await holds(minion, 'motd', 'hello');
+    // If a request failed during startup, its retry would change the witness.
+    await untilRetried();
     await setWitness('second');
     await estate.pillar(ofMinion(WEB), 'own', 'of web');
     await holds(WEB, 'own', 'of web');
@@ -198,8 +206,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     await untilScheduled(false);
     await merger?.restart();
     await untilScheduled(true);
-    const marks = path.join(salt.dir, 'master', 'cache', 'colonnade-marks');
-    await waitFor('the mark to go', async () => (await readdir(marks)).length === 0, { limitMs: 180_000 });
+    await untilRetried();
   });
 
   soakTest('the package survives a sync, on the master and on a masterless minion', async () => {
