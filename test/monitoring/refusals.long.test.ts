@@ -28,7 +28,7 @@ const untilCleared = (line: RegExp) =>
 const isServed = async (minionId: string, pillarenv = 'auto') =>
   (await bridge.ask({ minionId, pillarenv })).ok;
 const serve = (id: string) => waitFor(`a pillar for ${id}`, () => isServed(id), PATIENT);
-const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token, NO_COLOR: '1' };
+const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const run = (line: string) => runAsOnTerminal(line.split(' '), { env, cwd: stack.dir });
 const readMinion = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
 
@@ -134,7 +134,7 @@ test('expired tokens and unused enrollments give up their places, and an enrolle
     const { output } = await run('master get lab');
     assert.match(
       output,
-      /LAST USED\n\S+ +token +\w.* {2}\w.*\n\S+ +identity +never +\w.*\n\S+ +enrollment +\w.* -\n$/u,
+      /LAST USED.*\n\S+ +token +\w.* {2}\w.*\n\S+ +identity +never +\w.*\n\S+ +enrollment +\w.* -\n$/u,
     );
   });
   for (let count = 3; count < 16; count++) await ok(admin, 'POST /masters/lab/tokens');

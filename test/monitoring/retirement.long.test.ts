@@ -17,7 +17,7 @@ const world = owned.use(await stackForTests());
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = writeEstate(world.api);
-const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token, NO_COLOR: '1' };
+const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const pipe = (line: string) => runInProcess(line.split(' '), { env, cwd: stack.dir });
 const onTerminal = (line: string, typed?: string) =>
   runAsOnTerminal(line.split(' '), { env, cwd: stack.dir, typed });
