@@ -76,7 +76,10 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
     const keys = ['rebuilt-1', 'retired-1'];
     await world.addMaster('old');
     for (const id of keys) await writeEstate(world.api).minion('old', id, []);
-    await writePast(world.stack.storePath, 'old', [{ daysAgo: 2, keys }, { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] }]);
+    await writePast(world.stack.storePath, 'old', [
+      { daysAgo: 2, keys },
+      { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] },
+    ]);
     await tab.go('minions');
     await tab.row('(re-keyed)').waitFor();
     await tab.page.getByLabel('Host', { exact: true }).selectOption('Gone');

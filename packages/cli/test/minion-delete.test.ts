@@ -4,7 +4,13 @@ import { LIMITS } from '@colonnade/contracts';
 import { type Answers, runWithStub } from './stub-api.ts';
 
 const LONG_AGO = '2020-01-01T00:00:00.000Z';
-const gone = (id: string) => ({ master: 'lab', id, etag: '"1"', unseen_since: LONG_AGO, key_gone_since: LONG_AGO });
+const gone = (id: string) => ({
+  master: 'lab',
+  id,
+  etag: '"1"',
+  unseen_since: LONG_AGO,
+  key_gone_since: LONG_AGO,
+});
 
 function cleanUp(answers: Answers) {
   const page = { items: [gone('a'), gone('b')], next_cursor: null };
@@ -26,7 +32,9 @@ test('a host that comes back after it was listed is kept', async () => {
 
 test('an outage stops the cleanup, and says where', async () => {
   const body = { code: 'unavailable', detail: 'hook-runner does not answer', status: 503 };
-  const { thrown, changes, notes } = await cleanUp({ 'DELETE /masters/lab/minions/a': { status: 503, body } });
+  const { thrown, changes, notes } = await cleanUp({
+    'DELETE /masters/lab/minions/a': { status: 503, body },
+  });
   assert.match(String(thrown), /hook-runner/u);
   assert.ok(!changes.includes('DELETE /masters/lab/minions/b'));
   assert.equal(notes, 'stopped at lab/a, after 0 of 2 minions\n');

@@ -1,4 +1,3 @@
-import type { Query } from '@colonnade/api-client';
 import type { MinionStateName } from '@colonnade/contracts';
 import { call } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
@@ -46,7 +45,7 @@ function Choice({ name, label, all, choices }: ChoiceProps) {
 }
 
 /** The values of `host` in the URL, with their queries. */
-export const HOST_FILTERS: Record<string, { label: string; query: Query<'GET /minions'> }> = {
+export const HOST_FILTERS: Record<string, { label: string; query: Record<string, string> }> = {
   present: { label: 'Not gone', query: { gone: 'false' } },
   gone: { label: 'Gone', query: { gone: 'true' } },
   rekeyed: { label: 'Re-keyed', query: { rekeyed: 'true' } },
