@@ -21,7 +21,12 @@ const TROUBLE: ReadonlySet<string> = new Set([
 ]);
 
 /** Codes for a request that was rightly refused. Any other failure counts against the master's merges. */
-const REFUSALS: ReadonlySet<string> = new Set(['bad_request', 'forbidden', 'unknown_minion']);
+const REFUSALS: ReadonlySet<string> = new Set([
+  'bad_request',
+  'forbidden',
+  'unknown_minion',
+  'stale_inventory',
+]);
 
 const WARN_EVERY_MS = 1000;
 
@@ -98,6 +103,9 @@ function requestTelemetry(
       if (code === 'internal') logger.error({ ...facts, err: error }, 'request failed');
       else if (TROUBLE.has(code)) logger.warn({ ...facts, err: error }, 'request failed');
       else logger.info(facts, 'request refused');
+    },
+    statusFailed(master: string, { code, message: reason }: ColonnadeError) {
+      logger.warn({ code, master, reason }, "master's report failed");
     },
     claimed({ master, id, deliveries }: Entry) {
       claimed.inc();

@@ -28,6 +28,8 @@ MERGER_CODES = frozenset(
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
+# A merger sends this only if the request has a digest. The module handles it, so it never reaches a minion.
+STALE_INVENTORY = "stale_inventory"
 # These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
 _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
@@ -63,6 +65,11 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
     seal = seal_of(conf)
     request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
+    return _check_pillar(*send_request(redis, conf, seal, request, deadline))
+
+
+def send_request(redis, conf, seal, request: bytes, deadline: float) -> tuple[dict, str]:
+    """Send an encoded request, and return its reply and its id. Raises an error if the merger refused."""
     master = conf["master"]
     try:
         with connected(redis, conf, deadline) as call:
@@ -76,7 +83,7 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise translate(redis, error) from None
     if popped is None:
         raise ColonnadeError("timeout", f"no merger answered request {entry}")
-    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
+    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry), entry
 
 
 def _open_reply(seal, request, reply, entry):
@@ -115,6 +122,8 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if conf.get("register") is False:
         # Send this field only when necessary, because older mergers reject it.
         request["register"] = False
+    if "inventory_digest" in conf:
+        request["inventory"] = conf["inventory_digest"]
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:
@@ -141,6 +150,10 @@ def _check_reply(data, entry):
         reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
+    return reply
+
+
+def _check_pillar(reply, entry):
     pillar, clock = reply.get("pillar"), reply.get("clock")
     if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
@@ -165,7 +178,7 @@ def _unmarked(marked, entry):
 def _refusal(error, entry):
     error = error if isinstance(error, dict) else {}
     code, message = error.get("code"), error.get("message")
-    if code not in MERGER_CODES:
+    if code not in MERGER_CODES and code != STALE_INVENTORY:
         return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
     return ColonnadeError(code, f"request {entry}: {str(message)[:MAX_MESSAGE_CHARACTERS]!r}")
 

@@ -1,18 +1,23 @@
 import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import { readChangeTicks } from '../reads/change-ticks.ts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { applyOutcome, applyVerdict } from '../rules/minion-state.ts';
+import { applyOutcome, applyVerdict, blankState } from '../rules/minion-state.ts';
 import { minionCursor } from '../rules/page.ts';
+import { type CredentialNote, noteCredentials } from './note-credentials.ts';
+import { noteRefused } from './note-refused.ts';
+import { noteStatus, type StatusNotes } from './note-status.ts';
 
-/** Evidence about minions. Whatever concerns an unregistered minion or master is ignored. */
-export type MinionNotes = {
+/** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
+export type MinionNotes = StatusNotes & {
   /** The estate's current clock. */
   clock: Clock;
   nowMs: number;
   outcomes?: readonly MinionOutcome[];
   /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
   masters?: readonly { id: string; servedAtMs?: number }[];
+  credentials?: readonly CredentialNote[];
   /** See `estateNoteVerdicts`. */
   generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
   /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
@@ -23,7 +28,9 @@ export type MinionNotes = {
 export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void> {
   await noteStates(rows, notes);
   await noteMasters(rows, notes);
+  await noteStatus(rows, notes);
   await noteGenerationEnd(rows, notes);
+  await noteCredentials(rows, notes);
 }
 
 async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
@@ -41,12 +48,18 @@ async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
     if (!registered.has(key)) return;
     const found = changed.get(key) ?? stored.get(key);
     const isKnown = found?.incarnation === incarnation;
-    changed.set(key, to(isKnown ? found : { master, id, incarnation, state: 'unknown', isRejected: false }));
+    changed.set(key, to(isKnown ? found : blankState({ master, id }, incarnation, nowMs)));
   };
   for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
-  if (generation !== undefined)
+  if (generation !== undefined) {
+    const findTick = await readChangeTicks(
+      rows,
+      generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
+    );
     for (const verdict of generation.verdicts)
-      change(verdict, (row) => applyVerdict(row, verdict, generation.id));
+      change(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
+  }
+  await noteRefused(rows, notes, registered);
   await rows.putAll('minion_states', [...changed.values()]);
   for (const key of doubted.map(minionCursor))
     if (!registered.has(key)) await rows.delete('minion_states', key);

@@ -40,8 +40,13 @@ export function createRecordReads(read: Read) {
         const where = { id: { above: 'minions:', below: 'minions;' }, tick: { above: since } };
         return (await rows.find('former', { where })).map(({ was }) => JSON.parse(was));
       }),
+    /** Returns the ID of a master's `n`th minion in a range of IDs, counting from 1. */
+    findNthMinion: (master: string, id: Where[string], n: number) =>
+      read(
+        async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
+      ),
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
-    countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
+    countMinions: (of: { master?: string } = {}) => read((rows) => rows.count('minions', of, COUNT_MAX)),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.

@@ -1,6 +1,14 @@
 import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
 import type { MinionStateRow } from '../records/minion-states.ts';
 
+export function blankState(
+  { master, id }: { master: string; id: string },
+  incarnation: string,
+  knownAtMs: number,
+): MinionStateRow {
+  return { master, id, incarnation, knownAtMs, state: 'unknown', isRejected: false };
+}
+
 /** Returns the row after a request. The newest request wins, in whatever order the reports arrive. */
 export function applyOutcome(
   row: MinionStateRow,
@@ -11,6 +19,9 @@ export function applyOutcome(
   const askedAtMs = Math.min(outcome.at_ms, nowMs);
   if (row.askedAtMs !== undefined && row.askedAtMs > askedAtMs && row.askedAtMs <= nowMs) return row;
   const asked = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
+  // Other failures can happen before the master's token is checked.
+  const provesKey = !outcome.is_keyless && (!('fault' in outcome) || outcome.fault === 'data');
+  if (provesKey && askedAtMs > (row.goneAtMs ?? askedAtMs)) asked.goneAtMs = undefined;
   if ('fault' in outcome) {
     const { code, reason, pillarenv } = outcome;
     // A mistyped `pillarenv=` leaves the minion's own pillar alone. A misconfigured minion asks for the same one again.
@@ -37,13 +48,18 @@ export function applyVerdict(
   row: MinionStateRow,
   { compiled, accepted, is_rejected: isRejected }: MinionVerdict,
   generation: string,
+  findTick: (minion: MinionStateRow, clock: number) => number,
 ): MinionStateRow {
   const next = { ...row, isRejected, rejectedGeneration: isRejected ? generation : undefined };
   if (compiled === undefined) return withState(next);
   const { digest, clock } = compiled;
   next.acceptedGeneration = accepted;
-  if (digest !== row.digest)
-    Object.assign(next, { digest, changedTick: clock, changedGeneration: generation });
+  if (digest !== row.digest) {
+    const tick = findTick(row, clock);
+    // If no write explains the new digest, as after an upgrade, the pillar may have changed at the last moment.
+    const changedTick = tick > (row.changedTick ?? 0) ? tick : clock;
+    Object.assign(next, { digest, changedTick, changedGeneration: generation });
+  }
   const mayBeFixed =
     !isRejected && (row.isRejected || (digest !== row.digest && clock > (row.failedTick ?? 0)));
   if (row.fault === 'data' && mayBeFixed) next.fault = 'passing';

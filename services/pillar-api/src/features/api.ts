@@ -36,5 +36,5 @@ function listBusRoutes(
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
   const generate = generateRoute({ estate, kms, keys, auditor });
-  return [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store)];
+  return [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store, bus)];
 }

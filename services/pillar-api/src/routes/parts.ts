@@ -52,6 +52,7 @@ export type Parts = SignInSetup & {
   changes: Changes;
   config: Pick<
     PillarApiConfig,
+    | 'masterSilenceS'
     | 'compatibility'
     | 'requestsPerMinute'
     | 'requestsBurst'

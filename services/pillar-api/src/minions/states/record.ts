@@ -1,8 +1,10 @@
-import { type Route, route } from '@colonnade/bus';
+import { type Bus, type Route, route } from '@colonnade/bus';
 import { clipText, estateNoteOutcomes, estateNoteVerdicts, zMinionPath } from '@colonnade/contracts';
 import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
 import { requireSender } from '../../auth/rights.ts';
 import type { Refusal } from '../../http/refusal.ts';
+import { watchRefreshes } from './lost-refreshes.ts';
+import { answerStatus } from './master-status.ts';
 
 const REASON_CHARS = 2048;
 
@@ -22,9 +24,12 @@ export async function noteMinions(
 }
 
 /** The bus endpoints on which mergers and hook-runner report about minions. */
-export function reportRoutes(store: EstateStore): readonly Route[] {
+export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
+  const findLost = watchRefreshes({ store, bus });
   return [
-    route(estateNoteOutcomes, async ({ outcomes, served }) => {
+    route(estateNoteOutcomes, async ({ outcomes, served, status }) => {
+      if (status !== undefined)
+        return await answerStatus({ store, findLost }, status, await readClock(store));
       const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
       await noteMinions(store, { outcomes, masters });
       return {};
@@ -42,7 +47,7 @@ export function reportRoutes(store: EstateStore): readonly Route[] {
  * @throws ColonnadeError `unavailable`
  */
 export async function noteRefusedInventory(
-  store: Pick<EstateStore, 'getMinion' | 'snapshot' | 'noteMinions'>,
+  store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
   { principal, error, body }: Refusal,
 ) {
   const at_ms = Date.now();
@@ -53,7 +58,7 @@ export async function noteRefusedInventory(
     () => true,
     () => false,
   );
-  if (!isAllowed || (await store.getMinion(master, id)) === undefined) return;
+  if (!isAllowed) return;
   const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, REASON_CHARS);
   const fault = error.retryable ? 'passing' : 'refusal';
   await noteMinions(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });
