@@ -13,7 +13,7 @@ import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
 /** Each tree in `trees/test_trees.py` needs its own master. */
-const WRITTEN_TREES = 27;
+const WRITTEN_TREES = 29;
 
 test('exported trees are right for new minions and compatible with earlier exports', {
   skip: await reasonToSkip(),

@@ -9,14 +9,13 @@ import pathlib
 import random
 import re
 import sys
-import types
 import unittest
 from unittest import mock
 
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import comparison, rules
-from colonnade_salt.lib.export.cases import examples_of, survey_grains
+from colonnade_salt.lib.export.cases import Use, examples_of, survey_grains
 from colonnade_salt.lib.export.crowding import excludes
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
@@ -47,8 +46,7 @@ SENT = ["os", "roles"]
 
 def use(**fields):
     """What the syntax of a template shows about one grain."""
-    flags = dict.fromkeys(("is_ordered", "is_integer", "is_printed", "is_index", "is_matched"), False)
-    return types.SimpleNamespace(**{"place": (None, 1), "values": [], "items": [], **flags, **fields})
+    return Use((None, 1), **fields)
 
 
 def plan_of(files, strategy="deep", minions=GRAINS, **uses):
@@ -222,6 +220,17 @@ class Cases(unittest.TestCase):
             self.assertLessEqual(set(wanted), set(found), globs)
             self.assertEqual(len(found), len(set(found)), globs)
 
+    def test_there_is_a_text_for_every_combination_of_globs_with_and_without_letter_case(self):
+        dice = random.Random(1)
+        texts = ["".join(chars) for length in range(1, 5) for chars in itertools.product("aAbBc", repeat=length)]
+        for _ in range(30):
+            exact, folded = ("".join(dice.choices(chars, k=dice.randint(1, 3))) for chars in ("aAB*?", "ab*?"))
+            found, wanted = (
+                {(fnmatch.fnmatchcase(one, exact), fnmatch.fnmatchcase(one.lower(), folded)) for one in some}
+                for some in (examples_of([exact], [folded]), texts)
+            )
+            self.assertLessEqual(wanted, found, (exact, folded))
+
     def test_prefixes_that_exclude_each_other_do_not_multiply(self):
         self.assertEqual(len(examples_of([f"role{number:02}*" for number in range(30)])), 31)
 
@@ -229,7 +238,7 @@ class Cases(unittest.TestCase):
         for reason, uses in {
             "has more than 400 cases": {"os": use(values=list(map(str, range(400))))},
             "the grain roles has several types": {"roles": use(items=["app"])},
-            "computes with the grain os": {"os": use(items=["Deb"])},
+            "computes with the grain os": {"os": use(values=["Deb"], is_ordered=True)},
             "no minion has the grain site yet": {"site": use(values=["ber"])},
         }.items():
             with self.assertRaisesRegex(Unproved, reason):
@@ -254,7 +263,7 @@ class Cases(unittest.TestCase):
 
             strategy = ("whole", "deep", "deep_unique")[attempt % 3]
             plan, *_ = plan_of(
-                {"*": (minions, value)}, strategy, minions, id=use(values=["db1"], items=["db*"]), **uses
+                {"*": (minions, value)}, strategy, minions, id=use(values=["db1"], patterns=[("glob", "db*")]), **uses
             )
             for _ in range(30):
                 grains = {"size": dice.randint(-1, 9), "tags": dice.sample("ab", 1), "site": dice.choice("xy")}

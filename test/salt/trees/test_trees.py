@@ -23,10 +23,10 @@ NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
 # A file's text, and how its line in the preview ends. Each of them would mislead an export that only tries minions out.
 UNPROVED = {
-    "product": ("a1: {{ grains.mem_total > 16 * 1024 }}", "1: computes with the grain mem_total"),
+    "product": ("a1: {{ grains.mem_total / 1024 > 16 }}", "1: computes with the grain mem_total"),
     "fraction": ("a2: 1\na3: {{ grains.osrelease | float >= 12.5 }}", "2: computes with the grain osrelease"),
     "options": ("a4: {{ opts.id == 'dmz1' }}", "1: uses opts"),
-    "prefix": ("a5: {{ grains.area.startswith('us-') }}", "1: computes with the grain area"),
+    "prefix": ("a5: {{ grains.area[:3] == 'us-' }}", "1: computes with the grain area"),
     "unsent": ("a6: {{ grains.host == 'dmz1' }}", "1: needs host in inventory_grains"),
     "call": ("a7: {{ salt['random.hash']('a') }}", "1: calls random.hash"),
     "python": ("#!py\ndef run(): return {'a8': 1}", "1: uses the renderer py"),
@@ -43,6 +43,18 @@ UNPROVED = {
         "1: exports a grain from a module in area.jinja:1",
     ),
     "including": ("include: [subnet]", "1: includes the unproved subnet"),
+}
+# Each of these is the value of one file's pillar.
+IDIOMS = {
+    "table": "{{ salt['grains.filter_by']({'Deb*': 'apt', 'Rocky': 'dnf', 'default': 'pkg'}, grain='os') }}",
+    "mapped": "{% from 'map.jinja' import app with context %}{{ app | json }}",
+    "loaded": "{% import_yaml 'areas.yaml' as areas %}{{ areas.get(grains.area | lower, 0) }}",
+    "truth": "{% if grains.get('canary') %}new{% else %}old{% endif %}",
+    "presence": "{% if 'rack' in grains %}{{ grains.rack }}{% else %}nowhere{% endif %}",
+    "lower": "[{{ grains.area | lower == 'south' }}, {{ grains.area == 'South' }}]",
+    "short": "{% set host = grains.id.split('.')[0] %}[{{ host }}, {{ grains.id }}, {{ host == 'db1' }}]",
+    "loop": "[{% for role in ['db', 'web'] if role in grains.get('roles', []) %}{{ role }}, {% endfor %}]",
+    "search": "{{ grains.domain }}",
 }
 
 
@@ -145,6 +157,42 @@ class Trees(unittest.TestCase):
         master.write({"top.sls": "include: [more]\nbase: {'*': [nested]}"})
         master.write({"more.sls": "base: {'*': [{{ {'north': ['printed']}[grains.area][0] }}]}"})
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": "1: is not valid for some minions"})
+
+    def test_everyday_jinja_is_proved(self):
+        files = {f"{name}.sls": f"{name}: {text}" for name, text in IDIOMS.items()}
+        files["top.sls"] = json.dumps({"base": {"*": list(IDIOMS)}})
+        table = "{'all': {'port': 80}, 'Debian': {'user': 'www'}, 'RedHat': {'user': 'apache'} }"
+        files["map.jinja"] = f"{{% set app = salt['grains.filter_by']({table}, base='all', merge={{'tls': 1}}) %}}"
+        files["areas.yaml"] = "{north: 1, south: 2}"
+        usual = {**NORTH, "os_family": "Debian", "domain": "lan"}
+        master = Master(SETTINGS, files, {"web1": {**usual, "rack": "r1"}}, sent=["area", "canary", "rack"])
+        self.assertEqual(unproved_of(report := self.moved(master)), {})
+        for minion, grains in {
+            "db1.lan": {"os": "Rocky", "os_family": "RedHat", "area": "SOUTH", "canary": True, "roles": ["web", "db"]},
+            "db1": {"os": "Debian-edu", "area": "South", "canary": 0, "rack": None, "domain": ""},
+            "db12.a.b": {"os": "debian", "os_family": "Suse", "area": "west", "canary": "yes", "rack": "r2"},
+        }.items():
+            self.assert_guarantee(master, report, minion, {**usual, **grains})
+
+    def test_a_top_file_that_names_a_file_after_each_host_is_proved(self):
+        top = """
+base:
+  '*': [common]
+  '{{ grains.id }}':
+    - ignore_missing: true
+    - areas.{{ grains.area | lower }}
+    - hosts.{{ grains.id }}
+"""
+        files = {"top.sls": top, "common.sls": "ssh: {port: 22}", "areas/south.sls": "ntp: south"}
+        files.update({f"hosts/web{number}.sls": f"ssh: {{port: {number}}}" for number in (1, 3)})
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {})
+        self.assertEqual(master.stored()["web1", "ssh"]["value"], {"port": 1})
+        self.assertEqual(master.add("web3", {**NORTH, "area": "South"}), {"ssh": {"port": 3}, "ntp": "south"})
+        self.assertEqual(master.add("web4", NORTH), {"ssh": {"port": 22}})
+        master.write({"top.sls": "base: {'*': [common], '{{ grains.area }}*': [areas.south]}"})
+        reason = "1: prints a grain or the id outside the name of an SLS"
+        self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})
 
     def test_no_new_minion_matches_more_collections_than_it_can_have(self):
         top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}

@@ -17,10 +17,12 @@ const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
 /**
  * The place of a secret in Vault or another store. Without a scheme, it must be one of the usual mounts and at least
- * two more segments. A very long word may be the secret itself.
+ * two more segments, or four segments with a folder such as `users`. A very long word may be the secret itself.
  */
 const POINTER =
-  /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
+  /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|(?=(.*\/)?(users|accounts|roles|creds|credentials|passwords|secrets)\/)[a-z][\w.-]*(\/[a-z][\w.-]*){3,}|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
+/** The argument `key` of a mine function such as grains.get. */
+const GRAIN_NAME = /^[a-z]{1,15}\d?([_:][a-z]{0,15}\d{0,3})*$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
@@ -52,6 +54,7 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
   const names = words.filter((_, at) => !onlyNamesJob(words, at));
   if (names.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
+  if (last === 'key' && words.includes('mine_functions') && GRAIN_NAME.test(text)) return false;
   if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);
   // A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.

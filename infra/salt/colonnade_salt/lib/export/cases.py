@@ -2,23 +2,65 @@
 
 import collections
 import copy
+import dataclasses
 import itertools
 import math
 import re
 import typing
 from collections.abc import Collection, Iterable
 
-from .dimensions import ABSENT, HAS, ID, LACKS, OTHER, Dimension, label_of_grain
+from .dimensions import ABSENT, HAS, ID, LACKS, OTHER, PRESENT, TRUE, Dimension, label_of_grain
 from .unproved import Unproved
 from .values import text_of
+from .views import CONTAINS, REPLACE
 
 MAX_CASES = 400
 MADE_UP_ID = "made-up.invalid"
 _TOO_MANY = f"has more than {MAX_CASES} cases"
 # Salt sets these grains on every platform.
 _ALWAYS_SET = ("kernel", "os", "os_family", "osrelease", "virtual")
+# Salt leaves this grain empty on many hosts.
+_DOMAIN = ("domain",)
+_WILDCARD = re.compile(r"[*?]")
 # The type of a string that YAML may read as a number, such as a version.
 DIGITS = "digits"
+
+
+@dataclasses.dataclass
+class Use:
+    """Everything that templates do with one grain, or with the id."""
+
+    # The path and the line of the first use.
+    place: tuple = dataclasses.field(compare=False)
+    # The scalars that it is compared with.
+    values: list = dataclasses.field(default_factory=list)
+    # The scalars that are looked for in it: items of a list, or parts of a string.
+    items: list = dataclasses.field(default_factory=list)
+    # The tests of its text, as pairs of a rule's operator and a pattern.
+    patterns: list = dataclasses.field(default_factory=list)
+    # The views through which it is tested.
+    views: set = dataclasses.field(default_factory=set)
+    # The number of places that look its text up among globs or files, even if it is a number.
+    text_lookups: int = 0
+    is_ordered: bool = False
+    is_integer: bool = False
+    is_text: bool = False
+    is_printed: bool = False
+    # Its truth is tested.
+    is_condition: bool = False
+    # Its presence is tested.
+    is_probed: bool = False
+    # It indexes a mapping with brackets, which also find the mapping's methods.
+    is_index: bool = False
+    # Salt's own matcher tests it, and that doesn't read the grain ``id``.
+    is_matched: bool = False
+    # It has the filter `default`, or is looked up or compared with something other than literals.
+    is_indirect: bool = False
+
+    @property
+    def needs_scalar(self) -> bool:
+        flags = (self.text_lookups, self.is_ordered, self.is_integer, self.is_text, self.is_printed, self.is_index)
+        return bool(self.values) or any(flags)
 
 
 class _Missing(typing.NamedTuple):
@@ -48,7 +90,7 @@ def find_cases(uses: dict, survey: dict, start: dict) -> tuple[list[Dimension], 
     """Return the dimensions, and each case as a copy of the grains ``start``. Raises :class:`Unproved`."""
     dimensions, options = [], {ID: [MADE_UP_ID]}
     for path, use in uses.items():
-        some, options[path] = _of_id(use) if path == ID else _of_grain(path, use, survey)
+        some, options[path] = _of_text(ID, use, ()) if path == ID else _of_grain(path, use, survey)
         dimensions += some
         if math.prod(map(len, options.values())) > MAX_CASES:
             raise Unproved(_TOO_MANY, *use.place)
@@ -59,6 +101,12 @@ def find_cases(uses: dict, survey: dict, start: dict) -> tuple[list[Dimension], 
         for path, value in sorted(zip(options, values, strict=True), key=lambda one: not isinstance(one[1], _Missing)):
             set_grain(grains, path, value)
     return dimensions, cases
+
+
+def has_new_idiom(uses: dict[tuple, Use], dimensions: list[Dimension]) -> bool:
+    """Whether release 0.5 left a file with these uses unproved, so that its estates list the members by name."""
+    has_patterns = any(one.op and one.path != ID for one in dimensions)
+    return has_patterns or any(one.is_indirect or one.is_text or one.is_condition or one.is_probed for one in uses.values())
 
 
 def set_grain(grains: dict, path: tuple, value: object) -> None:
@@ -73,65 +121,108 @@ def set_grain(grains: dict, path: tuple, value: object) -> None:
         grains[last] = value
 
 
-def _of_grain(path: tuple, use: object, survey: dict) -> tuple[list[Dimension], list]:
-    kind, label = _type_of(path, use, survey), label_of_grain(path)
+def _of_grain(path: tuple, use: Use, survey: dict) -> tuple[list[Dimension], list]:
+    kinds = _types_of(path, use, survey)
     missing = [] if ":".join(path) in survey["always"] else [_Missing(count) for count in range(len(path))]
-    absent, literals = (ABSENT,) * bool(missing), sorted(set(use.values) - {None}, key=text_of)
-    if kind == "list" and not (use.values or use.is_integer or use.is_printed):
-        items = sorted(set(use.items), key=text_of)
-        if 2 ** len(items) > MAX_CASES:
-            raise Unproved(_TOO_MANY, *use.place)
-        if all(type(item) in (str, int) for item in use.items):
-            lists = [list(some) for count in range(len(items) + 1) for some in itertools.combinations(items, count)]
-            return [Dimension(path, (HAS, LACKS), text_of(item)) for item in items], [*lists, *missing]
-    elif kind == "int" and not use.items:
-        numbers = sorted({int(one) for one in literals if isinstance(one, int)})
-        below = min(numbers, default=1) - 1
-        if use.is_ordered:
-            numbers = sorted({below, *numbers, *(one + 1 for one in numbers)})
-            return [Dimension(path, (*map(str, numbers), *absent), is_ordered=True)], [*numbers, *missing]
-        return [Dimension(path, (*map(str, numbers), OTHER, *absent))], [*numbers, below, *missing]
-    elif kind == "bool" and not (use.items or use.is_ordered or use.is_printed):
-        return [Dimension(path, (HAS, LACKS, *absent))], [True, False, *missing]
-    elif kind == "str" and not (use.items or use.is_ordered or use.is_integer):
-        words = [one for one in literals if isinstance(one, str)]
-        other = "made-up" + "".join(words)
-        return [Dimension(path, (*map(text_of, words), OTHER, *absent))], [*words, other, *missing]
-    raise Unproved(f"computes with {label}", *use.place)
+    presence = Dimension(path, (HAS, LACKS), op=PRESENT)
+    is_flag = (use.is_condition or use.is_probed) and not (use.needs_scalar or use.items)
+    if is_flag and kinds <= {"bool", "int", "str", "list", "NoneType"}:
+        # A flag is written in many ways, so its rules don't rely on today's type.
+        values = [True, *[False] * use.is_condition, *[[]] * ("list" in kinds)]
+        return [*[Dimension(path, (HAS, LACKS), op=TRUE)] * use.is_condition, presence], [*values, *missing]
+    if len(kinds) != 1:
+        reason = "{} has several types" if kinds else "no minion has {} yet"
+        raise Unproved(reason.format(label_of_grain(path)), *use.place)
+    divide = {"list": _of_list, "int": _of_integer, "bool": _of_boolean, "str": _of_text}.get(*kinds)
+    _refuse_if(not divide, path, use)
+    dimensions, values = divide(path, use, (ABSENT,) * bool(missing))
+    if use.is_probed and missing and "list" not in kinds:
+        # Salt's grains.delval leaves a null, which is present.
+        return [*dimensions, presence], [*values, None, *missing]
+    return dimensions, [*values, *missing]
 
 
-def _type_of(path: tuple, use: object, survey: dict) -> str:
-    """The type that today's minions have. The grain ``roles`` is a list by convention."""
+def _types_of(path: tuple, use: Use, survey: dict) -> set[str]:
+    """The types that today's minions have. The grain ``roles`` is a list by convention."""
     if path[0] not in survey["sent"]:
         raise Unproved(f"needs {path[0]} in inventory_grains", *use.place)
     *parents, types = (survey["types"].get(":".join(path[: at + 1]), []) for at in range(len(path)))
-    if any(one != ["dict"] for one in parents):
-        raise Unproved(f"computes with {label_of_grain(path[:1])}", *use.place)
-    if not types and path != ("roles",):
-        raise Unproved(f"no minion has {label_of_grain(path)} yet", *use.place)
-    kind, *others = {"str" if one == DIGITS else one for one in types} or ["list"]
-    if others:
-        raise Unproved(f"{label_of_grain(path)} has several types", *use.place)
-    return kind
+    _refuse_if(any(one != ["dict"] for one in parents), path[:1], use)
+    return {"str" if one == DIGITS else one for one in types or ["list"] * (path == ("roles",))}
 
 
-def _of_id(use: object) -> tuple[list[Dimension], list[str]]:
-    ids = sorted({one for one in use.values if isinstance(one, str) and one})
-    if use.is_ordered or use.is_integer or re.search(r"[*?]", "".join(ids)):
-        raise Unproved("computes with the id", *use.place)
-    globs = list(dict.fromkeys(use.items))
-    if (examples := examples_of([*globs, *ids])) is None:
+def _refuse_if(is_unfit: object, path: tuple, use: Use) -> None:
+    if is_unfit:
+        raise Unproved(f"computes with {label_of_grain(path)}", *use.place)
+
+
+def _of_list(path: tuple, use: Use, _absent: tuple) -> tuple[list[Dimension], list]:
+    _refuse_if(use.needs_scalar or any(type(item) not in (str, int) for item in use.items), path, use)
+    items = sorted(set(use.items), key=text_of)
+    if 2 ** len(items) > MAX_CASES:
         raise Unproved(_TOO_MANY, *use.place)
-    dimensions = [Dimension(ID, (HAS, LACKS), text_of(glob)) for glob in globs]
-    return [*dimensions, Dimension(ID, (*map(text_of, ids), OTHER))], examples
+    lists = [list(some) for count in range(len(items) + 1) for some in itertools.combinations(items, count)]
+    dimensions = [Dimension(path, (HAS, LACKS), text_of(item)) for item in items]
+    if use.is_condition:
+        return [*dimensions, Dimension(path, (HAS, LACKS), op=PRESENT)], [*lists, [_other_than(items)]]
+    return dimensions, lists
 
 
-def examples_of(globs: list[str]) -> list[str] | None:
+def _of_integer(path: tuple, use: Use, absent: tuple) -> tuple[list[Dimension], list]:
+    texts = [pattern for _, pattern in use.patterns]
+    _refuse_if(use.items or use.is_text or _WILDCARD.search("".join(texts)), path, use)
+    # grains.filter_by would see the mark of a printed number instead of its value.
+    _refuse_if(use.is_printed and use.text_lookups, path, use)
+    named = [int(text) for text in texts if re.fullmatch(r"-?[0-9]+", text)]
+    numbers = sorted({int(one) for one in (*use.values, *named, *[0] * use.is_condition) if isinstance(one, int)})
+    below = min(numbers, default=1) - 1
+    if use.is_ordered:
+        numbers = sorted({below, *numbers, *(one + 1 for one in numbers)})
+        return [Dimension(path, (*map(str, numbers), *absent), is_ordered=True)], numbers
+    return [Dimension(path, (*map(str, numbers), OTHER, *absent))], [*numbers, below]
+
+
+def _of_boolean(path: tuple, use: Use, absent: tuple) -> tuple[list[Dimension], list]:
+    _refuse_if(use.items or use.is_ordered or use.is_printed, path, use)
+    return [Dimension(path, (HAS, LACKS, *absent))], [True, False]
+
+
+def _of_text(path: tuple, use: Use, absent: tuple) -> tuple[list[Dimension], list]:
+    parts = [item for item in use.items if isinstance(item, str)]
+    _refuse_if(use.is_ordered or use.is_integer or _WILDCARD.search("".join(parts)), path, use)
+    # Too many texts have a view that is the name of a dict method, so they must all pass the same tests.
+    _refuse_if(use.is_index and len(use.views) > 1, path, use)
+    # Jinja's filter `replace` would see the mark of a printed grain instead of its value.
+    _refuse_if(use.is_printed and any(change[0] == REPLACE for view in use.views for change in view), path, use)
+    tests = dict.fromkeys([*use.patterns, *(("glob", CONTAINS.format(part)) for part in parts)])
+    patterns = [(op, text) for op, text in tests if _WILDCARD.search(text) or (op == "like" and text)]
+    found = {one for one in use.values if isinstance(one, str)} | {one[1] for one in tests.keys() - patterns}
+    if use.is_condition or (use.is_printed and path == _DOMAIN) or any(not text.strip("*?") for _, text in patterns):
+        found.add("")
+    words = sorted(found - {""}) if path == ID else sorted(found, key=text_of)
+    dimensions = [Dimension(path, (HAS, LACKS), text_of(text), op=op) for op, text in patterns]
+    dimensions.append(Dimension(path, (*map(text_of, words), OTHER, *absent)))
+    if not patterns and path != ID:
+        return dimensions, [*words, _other_than(words)]
+    _refuse_if(_WILDCARD.search("".join(words)), path, use)
+    globs, folded = ([text for op, text in patterns if op == wanted] for wanted in ("glob", "like"))
+    if (examples := examples_of([*globs, *words], folded)) is None:
+        raise Unproved(_TOO_MANY, *use.place)
+    return dimensions, examples + [""] * ("" in words)
+
+
+def _other_than(values: list) -> str:
+    return next(text for count in itertools.count() if (text := f"made-up{count}") not in values)
+
+
+def examples_of(exact: list[str], folded: Collection[str] = ()) -> list[str] | None:
     """
-    Return an id for each combination of the globs that some id matches, or None if there are too many.
+    Return a text for each combination of the globs that some text matches, or None if there are too many.
 
     The search runs all globs side by side. A state holds the positions that a string can have reached in each.
+    The ``folded`` globs are in lowercase, and ignore letter case.
     """
+    globs = [*exact, *folded]
 
     def closed(positions: Iterable[tuple[int, int]]) -> frozenset:
         ends = ((one, at, len(globs[one]) - len(globs[one][at:].lstrip("*"))) for one, at in positions)
@@ -142,6 +233,7 @@ def examples_of(globs: list[str]) -> list[str] | None:
     while queue:
         text, state = queue.popleft()
         waiting = [(one, at, globs[one][at]) for one, at in state if at < len(globs[one])]
+        waiting += [(one, at, wanted.upper()) for one, at, wanted in waiting if one >= len(exact)]
         for char in [other, *sorted({wanted for *_, wanted in waiting} - {"*", "?"})]:
             after = closed((one, at + (wanted != "*")) for one, at, wanted in waiting if wanted in ("*", "?", char))
             if after not in seen:

@@ -95,6 +95,8 @@ class Compiler(salt.pillar.Pillar):
     def __init__(self, opts, grains, minion, tree, order, modules=_MODULES):
         # Triples of a target, its files, and whether the minion matches it. A file is an environment and an SLS.
         self.targets, self.of_files = [], {}
+        # The latest top files as they were rendered, before Salt merged them.
+        self.tops = []
         # See the fields of `Estate`.
         self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
         self._matched_globs, self._kept, self._calls = set(), set(), {}
@@ -184,6 +186,8 @@ class Compiler(salt.pillar.Pillar):
                 kind = ["compound", *(one["match"] for one in items if isinstance(one, dict) and "match" in one)][-1]
                 globs = [one for one in items if isinstance(one, str)]
                 names = [sls for glob in globs for sls in fnmatch.filter(self.avail.get(env, ()), glob) or [glob]]
+                optional = self.ignored_pillars.get(env, ())
+                names = [sls for sls in names if sls not in optional or self.path_of(self.tagged(env), sls)]
                 yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
     def render_file(self, env, sls, given):
@@ -260,6 +264,12 @@ class Compiler(salt.pillar.Pillar):
         if functions := rendering.calls | calls_in(rendering.texts):
             self._note_calls("the top file", functions, ())
         return found
+
+    def merge_tops(self, tops: dict) -> dict:
+        self.tops = [top for some in tops.values() for top in some]
+        # Salt only ever adds to these, but a proof renders many top files with one compiler.
+        self.ignored_pillars.clear()
+        return super().merge_tops(tops)
 
     def top_matches(self, top, *args, **kwargs):
         if self._is_skipping:

@@ -15,17 +15,21 @@ from .values import text_of
 ID = ("id",)
 ABSENT, OTHER = "null", "other"
 HAS, LACKS = "true", "false"
+TRUE, PRESENT = "true", "present"
+_FALSE_VALUES = (False, 0, "")
 
 
 class Dimension(typing.NamedTuple):
-    """A scalar grain or the id, or else one yes-or-no test: for an item of a list grain, or for a glob on the id."""
+    """A scalar grain or the id, or else one yes-or-no test: for an item, a pattern, its truth or its presence."""
 
     path: tuple
     choices: tuple
-    # The item or the glob, as JSON text.
+    # The item or the pattern, as JSON text.
     item: str = ""
     # Each choice stands for the integers from it up to the next one, and the first also for all lower ones.
     is_ordered: bool = False
+    # The operator for a pattern, or else TRUE or PRESENT.
+    op: str = ""
 
     @classmethod
     def of(cls, fields: list) -> "Dimension":
@@ -37,7 +41,7 @@ class Dimension(typing.NamedTuple):
         return "minion_id" if self.path == ID else GRAINS + ".".join(self.path)
 
     def choice_of(self, minion: str, grains: dict) -> str:
-        if self.item:
+        if self.item or self.op:
             return HAS if holds(self._test(), minion, grains) else LACKS
         value = minion if self.path == ID else grain_at(grains, self.path)
         if self.is_ordered and type(value) is int:
@@ -47,6 +51,11 @@ class Dimension(typing.NamedTuple):
     def condition(self, chosen: Collection[str]) -> tuple[str, dict]:
         """Return a label and a rule that select these choices."""
         field, name = self.field, "-".join(self.path)
+        if self.op == TRUE:
+            is_false = joined("any", [{"field": field, "op": "absent"}, one_of(field, list(_FALSE_VALUES))])
+            return (name, self._test()) if HAS in chosen else (f"not-{name}", is_false)
+        if self.op == PRESENT:
+            return (f"has-{name}", self._test()) if HAS in chosen else (f"no-{name}", negated(self._test()))
         if self.item:
             item, test = json.loads(self.item), self._test()
             return (f"{name}-{item}", test) if HAS in chosen else (f"{name}-not-{item}", negated(test))
@@ -56,16 +65,21 @@ class Dimension(typing.NamedTuple):
             return f"{name}-{'-or-'.join(label for label, _ in ranges)}", joined("any", [one for _, one in ranges])
         if OTHER not in chosen:
             values = _named(chosen)
-            label = "-".join(map(str, [name, *values])) if values else f"no-{name}"
+            label = "-".join([name, *map(str, values)]) if values else f"no-{name}"
             return label, joined("any", absent + ([one_of(field, values)] if values else []))
         values = _named([one for one in self.choices if one not in chosen])
         differs = [{"field": field, "op": "ne", "value": value} for value in values]
         rule = joined("all", differs or [{"field": field, "op": "exists"}])
-        return "-".join(map(str, [name, "not", *values])) if values else f"has-{name}", joined("any", [*absent, rule])
+        return "-".join([name, "not", *map(str, values)]) if values else f"has-{name}", joined("any", [*absent, rule])
 
     def _test(self) -> dict:
+        if self.op == TRUE:
+            return joined("all", [{"field": self.field, "op": "ne", "value": value} for value in _FALSE_VALUES])
+        if self.op == PRESENT:
+            # Unlike `exists`, this also matches a null.
+            return {"field": self.field, "op": "like", "pattern": "*"}
         item = json.loads(self.item)
-        return {"field": self.field, "op": "glob", "pattern": item} if self.path == ID else one_of(self.field, [item])
+        return {"field": self.field, "op": self.op, "pattern": item} if self.op else one_of(self.field, [item])
 
     def _numbers(self) -> list[int]:
         return sorted(_named(self.choices))

@@ -172,6 +172,9 @@ def _find_own(layers):
     for layer in layers:
         if layer.is_templated and not layer.rule:
             folders.setdefault(layer.label.rpartition(".")[0], []).append(layer)
+        elif layer.is_templated and len(layer.members) == 1:
+            [minion] = layer.members
+            layer.is_own = _is_named_after(layer, minion) and rules.selects_only(layer.rule, minion)
         elif len(layer.targets) == 1 and not layer.is_templated:
             _, text, kind = layer.targets[0]
             is_id = kind in ("compound", "glob") and re.fullmatch(r"[\w.-]+", text)

@@ -10,12 +10,12 @@ import json
 import re
 from collections.abc import Callable, Iterator
 
-from .cases import DIGITS, find_cases, set_grain
+from .cases import DIGITS, find_cases, has_new_idiom, set_grain
 from .dimensions import ID, label_of_grain
 from .facts import filled, with_references
 from .rules import grain_at
 from .unproved import TemplateFails, Unproved
-from .values import all_keys, leaves, text_of
+from .values import all_keys, host_of, leaves, text_of
 
 # How Python prints a method.
 METHOD = "<built-in method "
@@ -37,7 +37,16 @@ class _Marked:
         return self
 
 
-_MARKED = {kind: type("Marked", (_Marked, kind), {}) for kind in (str, int)}
+class _MarkedText(_Marked, str):
+    def split(self, *arguments: object) -> list[str]:
+        """The only part that a template may print is the id up to its first dot."""
+        head, *rest = super().split(*arguments)
+        marked = _MarkedText(head)
+        marked.mark = host_of(self.mark)
+        return [marked, *rest]
+
+
+_MARKED = {str: _MarkedText, int: type("Marked", (_Marked, int), {})}
 
 
 def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: dict) -> dict:
@@ -49,6 +58,7 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
     - ``dimensions`` and ``cells``: each combination of choices with its values, which are None if the file fails.
     - ``is_lenient``: a cell also covers minions for which the file fails, as a rule treats an empty list as missing.
     - ``prints_method``: Salt prints a dict method for some minions that the cells give nothing.
+    - ``is_new_idiom``: see :func:`has_new_idiom`.
     - ``samples``: pairs of a name and a value with marks instead of references, in which to look for secrets.
     """
     uses = {}
@@ -79,7 +89,10 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
             prints_method = True
         elif values not in [one and _filled(one, grains) for one in cells[choices]]:
             raise Unproved(f"may find a dict method with {label_of_grain(path)}: use .get()", *uses[path].place)
+    if uses != find_uses():
+        raise Unproved("may find a dict method: use .get()")
     return {
+        "is_new_idiom": has_new_idiom(uses, dimensions),
         "dimensions": dimensions,
         "cells": [(choices, some[0] if some else None) for choices, some in working.items()],
         "prints_method": prints_method,
@@ -97,7 +110,7 @@ def _with_methods(cases: list[dict], uses: dict, survey: dict) -> Iterator[tuple
         for path in paths:
             value, use = grain_at(grains, path), uses[path]
             # Only a glob can tell these names apart.
-            names = [name for name in _METHODS if name not in use.values][: None if use.items else 1]
+            names = [name for name in _METHODS if name not in use.values][: None if use.items or use.patterns else 1]
             options.append([None, *names * (isinstance(value, str) and value not in use.values)])
         for names in filter(any, itertools.product(*options)):
             varied, changes = dict(grains), [pair for pair in zip(paths, names, strict=True) if pair[1]]
@@ -113,16 +126,33 @@ def _filled(values: dict[str, str], grains: dict) -> dict[str, str]:
 
 
 def _values_of(render: Callable, uses: dict, survey: dict, grains: dict, samples: set) -> dict[str, str] | None:
-    """Render a case. If it prints something, two different marks must lead to the same references."""
+    """Render a case. An empty grain keeps its reference only if YAML reads the text around it in the same way."""
     printed = [path for path, use in uses.items() if use.is_printed and grain_at(grains, path) is not None]
+    values = _with_marks(render, uses, survey, grains, samples, printed)
+    if values is None or (words := [path for path in printed if grain_at(grains, path) != ""]) == printed:
+        return values
+    try:
+        exact = _with_marks(render, uses, survey, grains, samples, words)
+    except Unproved:
+        # Only the empty text is to blame, so the other cases keep their proof.
+        return None
+    return values if exact is not None and _filled(exact, grains) == _filled(values, grains) else exact
+
+
+def _with_marks(
+    render: Callable, uses: dict, survey: dict, grains: dict, samples: set, printed: list[tuple]
+) -> dict[str, str] | None:
+    """Two different marks for the ``printed`` grains must lead to the same references."""
     results = []
     for digits in _MARKS[: 1 + bool(printed)]:
         marked, marks = dict(grains), {}
         for at, path in enumerate(printed, 100):
             value = _MARKED[type(grain_at(grains, path))](grain_at(grains, path))
-            is_digits = DIGITS in survey["types"].get(":".join(path), ())
+            is_digits = path != ID and DIGITS in survey["types"].get(":".join(path), ())
             mark = f"{digits}{at}"
             marks[path] = value.mark = int(mark) if isinstance(value, int) else mark if is_digits else f"mark{mark}x"
+            if path == ID:
+                marks[path] = value.mark = f"{value.mark}.in{digits}x"
             set_grain(marked, path, value)
         values = None
         with contextlib.suppress(TemplateFails):
@@ -141,7 +171,9 @@ def _values_of(render: Callable, uses: dict, survey: dict, grains: dict, samples
 
 def _may_convert(scalar: object, marks: dict[tuple, object]) -> bool:
     """Whether other values could turn the text around the marks into a keyword or a number, as in ``o{{ 'n' }}``."""
-    found = re.compile("|".join(map(str, marks.values())))
+    if isinstance(scalar, str) and ID in marks:
+        scalar = scalar.replace(marks[ID], host_of(marks[ID]))
+    found = re.compile("|".join(host_of(str(mark)) for mark in marks.values()))
     if not isinstance(scalar, str) or not found.search(scalar) or found.fullmatch(scalar):
         return False
     keyword = re.compile(found.sub(lambda mark: r"\d+" if mark[0].isdigit() else r"\w+", re.escape(scalar)), re.I)

@@ -11,6 +11,7 @@ from .cases import MADE_UP_ID
 from .compiler import Compiler, Given, tagged
 from .proof import METHOD, prove
 from .reader import Reader, reading
+from .top_names import TopNames
 from .unproved import TemplateFails, Unproved
 from .values import differing, merge_all, text_of
 
@@ -30,7 +31,7 @@ class Proving:
         if self._file:
             of_git = [tree for tree in trees if tree["is_git"] and self._file[0] == tagged(tree, *tree["roots"])]
             self._trees = [*of_git, *(tree for tree in trees if not tree["is_git"]), *trees][:1]
-        self._reader, self._used = Reader(may_print=bool(self._file)), set()
+        self._reader, self._used = Reader(is_top=not self._file), set()
         self._included, self._fragile, self._aliased, self._listings = set(), set(), set(), []
 
     def result(self) -> dict:
@@ -69,9 +70,17 @@ class Proving:
     def _prove(self) -> dict:
         reading.append(self._reader)
         try:
-            return prove(self._render, self._reader.uses, self._order["survey"], self._task["minion"]["grains"])
+            return prove(self._render, self._find_uses, self._order["survey"], self._task["minion"]["grains"])
         finally:
             reading.pop()
+
+    def _find_uses(self) -> dict:
+        known = set(self._reader.operands.naming)
+        uses = self._reader.uses()
+        if known != set(self._reader.operands.naming):
+            # These listings name files after a made-up minion.
+            self._listings.clear()
+        return uses
 
     def _compilers(self, minion: str) -> list[Compiler]:
         found = [self._compiler_of({**self._task["minion"], "id": minion}, tree) for tree in self._trees]
@@ -90,23 +99,30 @@ class Proving:
         listing, targets = [], {}
         for compiler in compilers:
             try:
-                top, errors = compiler.get_top()
+                listing += self._listing_of(compiler)
             except TemplateFails:
                 if compilers[1:] or self._reader.has_several_files:
                     # Salt would still follow the other top files.
                     raise Unproved(_FAILS) from None
                 raise
-            if errors:
-                raise Unproved(_FAILS)
-            if any(not isinstance(text, str) for body in top.values() for text in body):
-                # Salt matches no minion with such a target, but a rule would.
-                raise Unproved("has a target that YAML doesn't read as text")
-            listing += [((env, str(text), kind), files) for _, (env, text, kind), _, files in compiler.listed(top)]
         self._listings += [listing] * (listing not in self._listings and METHOD not in repr(listing))
         for target, files in listing:
             for file in files:
                 targets.setdefault(text_of(file), []).append(target)
         return {file: text_of(some) for file, some in targets.items()}
+
+    def _listing_of(self, compiler: Compiler) -> list[tuple]:
+        operands = self._reader.operands
+        operands.marks.clear()
+        top, errors = compiler.get_top()
+        if errors:
+            raise Unproved(_FAILS)
+        if any(not isinstance(text, str) for body in top.values() for text in body):
+            # Salt matches no minion with such a target, but a rule would.
+            raise Unproved("has a target that YAML doesn't read as text")
+        if operands.marks:
+            return TopNames(compiler, operands).listing(top)
+        return [(target, files) for _, target, _, files in compiler.listed(top)]
 
     def _render_file(self, compiler: Compiler) -> dict[str, str]:
         (env, sls), asked = self._file, set()

@@ -1,11 +1,11 @@
 """Intercepts each template that Salt is about to run for a made-up minion, so that nothing runs unchecked."""
 
-import functools
 from collections.abc import Callable
 
 import jinja2
 import salt.template
 
+from .operands import Operands, watched
 from .syntax import check_template
 from .unproved import TemplateFails, Unproved
 from .uses import Template, find_uses
@@ -18,8 +18,8 @@ reading = []
 class Reader:
     """Collects the templates of one proof. ``path`` is the SLS or top file that Salt is rendering."""
 
-    def __init__(self, may_print: bool) -> None:
-        self.path, self._may_print = None, may_print
+    def __init__(self, is_top: bool) -> None:
+        self.path, self.operands, self._is_top = None, Operands(), is_top
         self._programs, self._codes = {}, {}
 
     @property
@@ -37,10 +37,11 @@ class Reader:
         self._programs.setdefault(path, [])
 
     def uses(self) -> dict:
-        return find_uses(self._programs.values())
+        return find_uses(self._programs.values(), self.operands, self._is_top)
 
     def compiled(self, environment: jinja2.Environment, source: str, filename: str | None, run: Callable) -> object:
         """Check a template, and compile it only once, because that takes most of the time of a rendering."""
+        self.operands.install(environment)
         if (key := (self.path, filename, source)) not in self._codes:
             path = filename or self.path
             if environment.autoescape:
@@ -50,8 +51,8 @@ class Reader:
             except jinja2.TemplateSyntaxError as error:
                 raise Unproved("is not valid Jinja", path, error.lineno) from None
             check_template(tree, environment.globals, path)
-            self._programs[self.path].append(Template(path, tree, self._may_print and filename is None))
-            self._codes[key] = run()
+            self._programs[self.path].append(Template(path, tree, filename is None))
+            self._codes[key] = run(watched(tree, environment.parse(source)))
         return self._codes[key]
 
 
@@ -60,8 +61,10 @@ def watch_templates() -> None:
     compile_source, read_pipe = jinja2.Environment.compile, salt.template.check_render_pipe_str
 
     def checked_source(environment, source, name=None, filename=None, *args, **kwargs):
-        run = functools.partial(compile_source, environment, source, name, filename, *args, **kwargs)
-        return reading[-1].compiled(environment, source, filename, run) if reading else run()
+        def run(template: object) -> object:
+            return compile_source(environment, template, name, filename, *args, **kwargs)
+
+        return reading[-1].compiled(environment, source, filename, run) if reading else run(source)
 
     def checked_pipe(*args, **kwargs):
         pipe = read_pipe(*args, **kwargs)

@@ -125,6 +125,7 @@ def holds(rule, minion, grains):
         glob = rule["pattern"].replace("[", "[[]")
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, glob) for item in items)
     if op == "like":
+        items = items or [None] * _is_null(grains, field.split(".")[2:])
         return any(fnmatch.fnmatchcase(str(item).lower(), rule["pattern"].lower()) for item in items)
     if op in ("absent", "exists") or not items:
         return op == ("exists" if items else "absent")
@@ -134,6 +135,11 @@ def holds(rule, minion, grains):
         return any(_COMPARISONS[op](int(major[1]), rule["value"]) for major in majors if major)
     wanted = rule["values"] if op == "in" else [rule["value"]]
     return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op != "ne")
+
+
+def selects_only(rule: dict, minion: str) -> bool:
+    """Whether the rule says nothing but that the id is this one."""
+    return _simplified(rule) == {"field": "minion_id", "op": "eq", "value": minion}
 
 
 def fits(rule):
@@ -167,6 +173,11 @@ def grain_at(grains, path):
     for key in path:
         grains = grains.get(key) if isinstance(grains, dict) else None
     return grains
+
+
+def _is_null(grains: dict, path: list[str]) -> bool:
+    parent = grain_at(grains, path[:-1])
+    return isinstance(parent, dict) and parent.get(path[-1], False) is None
 
 
 def _parts(rule):

@@ -36,13 +36,16 @@ _PUBLIC_TEXT = re.compile(
     r"|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*",
     re.A,
 )
-# The place of a secret in Vault or another store. Without a scheme, only the usual mounts count, with two more
-# segments. A very long word may be the secret itself.
+# The place of a secret in Vault or another store. Without a scheme, it needs a usual mount and two more segments,
+# or four segments with a folder such as `users`. A very long word may be the secret itself.
 _POINTER = re.compile(
     r"(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+){2,}([#:?]\w+)?"
+    r"|(?=(.*/)?(users|accounts|roles|creds|credentials|passwords|secrets)/)[a-z][\w.-]*(/[a-z][\w.-]*){3,}"
     r"|((ref\+)?vault:(?=.*/)|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)",
     re.A,
 )
+# The argument `key` of a mine function such as grains.get.
+_GRAIN_NAME = re.compile(r"[a-z]{1,15}[0-9]?([_:][a-z]{0,15}[0-9]{0,3})*")
 _JOB_SETTING = re.compile(
     r"function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner"
 )
@@ -90,6 +93,8 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
     names = (word for at, word in enumerate(words) if not _only_names_job(words, at))
     if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in names):
         return True
+    if last == "key" and "mine_functions" in words and _GRAIN_NAME.fullmatch(text):
+        return False
     if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):
         return not _SMALL_NUMBER.fullmatch(text)
     # A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.

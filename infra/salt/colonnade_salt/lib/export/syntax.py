@@ -10,11 +10,10 @@ from jinja2 import nodes
 
 from .unproved import Unproved
 
-MUTATORS = {"append", "extend", "insert", "pop", "remove", "setdefault", "update"}
 _METHODS = {
     *("capitalize", "count", "endswith", "format", "get", "index", "items", "join", "keys", "lower", "lstrip"),
     *("partition", "replace", "rsplit", "rstrip", "split", "splitlines", "startswith", "strip", "upper", "values"),
-    *MUTATORS,
+    *("append", "extend", "insert", "pop", "remove", "setdefault", "update"),
 }
 _FILTERS = {
     *("abs", "base64_decode", "base64_encode", "batch", "capitalize", "count", "d", "default", "dictsort", "first"),
@@ -36,7 +35,7 @@ CONSTANTS = {
     *("saltenv", "sls", "sls_path", "slscolonpath", "slsdotpath", "slspath", "tpldir", "tpldot", "tplfile"),
     *("kwargs", "loop", "varargs", *_FUNCTIONS),
 }
-_SALT_FUNCTIONS = ("grains.get", "match.glob")
+_SALT_FUNCTIONS = ("grains.filter_by", "grains.get", "match.glob")
 
 
 def check_template(tree: nodes.Template, context: Collection[str], path: str) -> None:
