@@ -18,7 +18,7 @@ const here = import.meta.dirname;
 /** A line of the checker's output. */
 type Report = { tree: number; faults: string[] } | { summary: string };
 
-test('a new minion gets what Salt would give it if the unproved files were empty', {
+test("a new or changed host gets exactly Salt's pillar or an error", {
   skip: await reasonToSkip(),
   timeout: 3_600_000,
 }, async (t) => {

@@ -1,8 +1,12 @@
 """
-A new minion with ordinary grains gets exactly the values that Salt would give it if the files under ``not_proved`` were
-empty. Real Salt renders generated trees, and a real Colonnade answers. ``move-proof.long.test.ts`` sends the settings.
+After an export, a new or changed host gets exactly Salt's pillar or an error. The only exception is a placed host's
+values from frozen files. Real Salt renders generated trees, and a real Colonnade answers.
+
+In trees this tricky, almost every host meets some stop, which would hide any wrong value. So the test lifts each stop,
+and compares the values of all other files. ``move-proof.long.test.ts`` sends the settings.
 """
 
+import collections
 import concurrent.futures
 import copy
 import json
@@ -17,13 +21,17 @@ import exporter
 import salt.cache
 import salt.config
 import salt.pillar
+from colonnade_salt.lib.api import call_api
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.pillar import pillar_of
 from generate import Generator, Tree
 
 ABSENT = "(absent)"
+FORCE = {"force": "true"}
+KINDS = ("new", "changed")
 PART = re.compile(r"f\d\d")
-SECRET = re.compile(r"Zq7(f\d\d)Kp\d+xLm")
+STOP = re.compile(r"the export stopped this pillar: (\S+)( fails in Salt)?")
+SHARED = re.compile(r"\b(app|listed|motd|login|own):")
 
 
 class Master:
@@ -53,16 +61,28 @@ class Master:
         return salt.pillar.Pillar(dict(self._opts), copy.deepcopy(grains), grains["id"], "base").compile_pillar()
 
     def from_colonnade(self, grains: dict) -> dict:
-        """Make a new minion's first request, which sends its inventory and registers it."""
+        """Make a minion's request, which sends its inventory and registers it."""
         opts = {"cachedir": self._opts["cachedir"], "grains": grains}
         try:
             pillar = pillar_of(opts, grains["id"], (), self._options)
         except ColonnadeError as error:
-            # A reference to a missing grain fails the merge. Any other error is a fault of the test's servers.
+            # A stop or a reference to a missing grain fails the merge. Any other error is a fault of the test's servers.
             if error.code != "bad_request":
                 raise
             return {"_errors": [str(error)]}
         return {name: value for name, value in pillar.items() if name != "colonnade"}
+
+    def past_stops(self, grains: dict) -> tuple[dict, set[str]]:
+        """Return the pillar that the minion would get without its stops, and the files that they name."""
+        token, lifts = pathlib.Path(self._options["inventory_token_file"]).read_text().strip(), {}
+        target = {"tgt_type": "minion", "master": self._options["master"], "minion_id": grains["id"]}
+        while stop := STOP.search(str((pillar := self.from_colonnade(grains)).get("_errors"))):
+            label = stop[1].removesuffix(".sls").removesuffix("/init").replace("/", ".")
+            lift = {**target, "name": f"colonnade_stop/{label}{'/fails' * bool(stop[2])}", "value": True, "hidden": True}
+            lifts[call_api(self._options, token, "POST", "/pillars", lift, query=FORCE)["id"]] = stop[1]
+        for lift in lifts if grains["id"] in self._tree.today else ():
+            call_api(self._options, token, "DELETE", f"/pillars/{lift}", query=FORCE, headers={"If-Match": "*"})
+        return pillar, set(lifts.values())
 
 
 def failed_parts(pillar: dict, tree: Tree) -> set[str]:
@@ -97,17 +117,33 @@ def differences(given: object, wanted: object, path: str) -> Iterator[str]:
         yield f"{path} is {given!r}, but Salt gives {wanted!r}"
 
 
-def violations(given: dict, wanted: dict, tree: Tree) -> Iterator[str]:
-    if not (failed := failed_parts(wanted, tree)):
-        yield from differences(given, wanted, "")
+def violations(master: Master, tree: Tree, grains: dict, report: dict, counts: collections.Counter) -> Iterator[str]:
+    given, stopped = master.past_stops(grains)
+    kind = "changed" if grains["id"] in tree.today else "new"
+    frozen = set(report.get("frozen", ())) if kind == "changed" else set()
+    counts[kind] += 1
+    if "_errors" in given or "top.sls" in stopped | frozen:
         return
-    for found in SECRET.finditer(repr(given)):
-        if found[1] in failed and found[0] not in repr(wanted):
-            yield f"{found[1]} fails in Salt, but Colonnade gives its secret"
-    # One failure must not excuse the other files. Any of them may include f00, so that one is an exception.
-    if "_errors" not in given and "f00" not in failed:
-        for name in sorted(tree.parts.keys() - failed - {"f00"}):
+    # A stopped file that isn't proved gives nothing, so even the pillars that it shares with others can be compared.
+    files, emptied = tree.files(), stopped & {entry["file"] for entry in report["not_proved"]} - frozen - {"f00/init.sls"}
+    master.write(dict.fromkeys(emptied, ""))
+    wanted = master.from_files(grains)
+    master.write({name: files[name] for name in emptied})
+    excused = names_from((stopped | frozen) - emptied, tree)
+    for name in sorted(failed_parts(wanted, tree) - excused):
+        yield f"{name} fails in Salt, but Colonnade has no stop for it"
+    for name in sorted({*given, *wanted} - {"_errors"}):
+        if (name[:3] if PART.match(name) else name) not in excused:
+            counts[f"{kind} pillars"] += 1
             yield from differences(given.get(name, ABSENT), wanted.get(name, ABSENT), f":{name}")
+
+
+def names_from(files: set[str], tree: Tree) -> set[str]:
+    """Return the parts that have these files, and the shared pillars that they may set. Any part may include f00."""
+    parts = {name for name, part in tree.parts.items() if files & part.keys()}
+    including = {name for name, part in tree.parts.items() if name != "top" and "f00" in str(part)}
+    parts |= including if "f00" in parts else {"f00"} if parts & including else set()
+    return parts.union(*(SHARED.findall(text) for name in parts for text in tree.parts[name].values()))
 
 
 def describe(tree: Tree, grains: dict, found: list[str]) -> str:
@@ -122,7 +158,7 @@ def announce(number: int, faults: list[str]) -> None:
 
 
 def main(settings: dict) -> None:
-    generator, reading, proved, compared = Generator(settings["seed"]), 0, 0, 0
+    generator, reading, proved, counts = Generator(settings["seed"]), 0, 0, collections.Counter()
     with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
         # Fork before Salt starts any thread.
         process.submit(int).result()
@@ -136,24 +172,22 @@ def main(settings: dict) -> None:
                 continue
             listed = {entry["file"] for entry in report["not_proved"]}
             assert listed <= tree.files().keys(), listed
-            master.write(dict.fromkeys(listed, ""))
             readers = [name for name, part in tree.parts.items() if name != "top" and "grains" in str(part)]
             reading += len(readers)
             proved += sum(not listed & {"top.sls", f"{name}/init.sls"} for name in readers)
             seen, faults = set(), []
-            for grains in tree.future.values():
-                wanted = master.from_files(grains)
-                compared += "_errors" not in wanted
-                found = list(violations(master.from_colonnade(grains), wanted, tree))
+            for grains in (*tree.future.values(), *tree.changed):
+                found = list(violations(master, tree, grains, report, counts))
                 if fresh := [one for one in found if one.split()[0] not in seen]:
                     seen.update(one.split()[0] for one in fresh)
                     faults.append(describe(tree, grains, fresh))
             announce(number, faults)
     assert not any(name.startswith("colonnade_salt.lib.export") for name in sys.modules)
-    summary = f"{proved} of {reading} files that read grains are proved, and {compared} new minions render"
+    summary = f"{proved} of {reading} files that read grains are proved; compared "
+    summary += ", ".join(f"{counts[f'{kind} pillars']} pillars of {counts[kind]} {kind} hosts" for kind in KINDS)
     print(json.dumps({"summary": summary}))
     assert proved >= reading / 3, "an export that lists everything proves nothing"
-    assert compared >= len(settings["masters"]), "a minion whose files fail is compared only in part"
+    assert all(counts[f"{kind} pillars"] >= 3 * counts[kind] for kind in KINDS), "errors must not hide everything"
 
 
 logging.disable(logging.CRITICAL)

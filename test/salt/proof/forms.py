@@ -27,6 +27,10 @@ PLAIN_TESTS = (
     "'$middle' in @id",
     "'$middle' not in @id",
     "salt['match.glob']('$glob')",
+    "@site | lower == '$site' | lower",
+    "@id.split('.')[0] == '$short'",
+    "not grains.get('gpu')",
+    "'rack' in grains",
 )
 
 # Every tree plays each of these, because a classifier is most tempted to accept them.
@@ -35,6 +39,32 @@ RECURRING_ENTRIES = (
     "$key: [{{ @id.startswith('w?b') }}, {{ '$wild' in @id }}]",
     "$key: [{{ @id.startswith('$Head') }}, {{ @id.endswith('$Tail') }}]",
     "{% from '$dir/a.jinja' import $x %}\n$key: {{ $x }}\n--- a.jinja\n{% set $x = [$test, $test, $test] %}",
+)
+
+# Every tree has a few of these, each in a file of its own.
+IDIOMS = (
+    "$key: {{ salt['grains.filter_by']({'$os': 1, 'Deb*': 2, '[RS]*': none, 'default': 3}, grain='os') }}",
+    "$key: {{ salt.grains.filter_by({11: 'a', '$osmajorrelease': 'b'}, 'osmajorrelease', default=11) }}",
+    "{% from '$dir/map.jinja' import $x with context %}\n$key: {{ $x.a }}\n${key}_password: $secret\n--- map.jinja\n"
+    "{% import_yaml '$dir/a.yaml' as table %}{% set $x = salt['grains.filter_by'](table, 'site', {'b': 1}) %}\n"
+    "--- a.yaml\n{'?er': {a: 1}, 'am?': {a: 2}, $site: {a: 3} }",
+    "{% if grains.get('gpu', true) and grains.get('cores') %}\n${key}_password: $secret\n{% endif %}",
+    "{% if grains.get('roles') and '$role' not in @roles %}\n$key: $value\n{% endif %}",
+    "{% if grains.rack is defined %}\n$key: {{ grains.rack }}\n{% endif %}",
+    "$key: [{{ @site | lower == 'ber' }}, {{ @site == '$site' }}, {{ @os.lower().startswith('deb') }}]",
+    "$key: {{ {'ber': 1, 'ams': 2}[@site | lower] + 1 }}",
+    "{% set $x = @id.split('.')[0] %}\n$key: ['{{ $x }}.lan', '{{ @id }}', {{ $x | lower in ['web1', 'db3'] }}]",
+    "{% for $x in ['app', 'cache', 'App'] %}{% if $x in grains.get('roles', []) %}\n$key{{ $x }}: 1\n"
+    "{% endif %}{% endfor %}",
+    "{% for $x, n in {'$head': 1, 'db': 2}.items() if @id.startswith($x) %}\n$key{{ n }}: $value\n{% endfor %}",
+    "$key: {{ @domain }}\n${key}2: www.{{ @domain }}",
+)
+
+# A top file's name for a host's file, and the same in Python.
+HOST_FILES = (
+    ("grains.id", lambda minion: minion),
+    ("grains['id'] | replace('.', '_')", lambda minion: minion.replace(".", "_")),
+    ("grains.id.split('.')[0] | lower", lambda minion: minion.partition(".")[0].lower()),
 )
 
 # Each of these resembles a plain test, but a rule made from its look alone would be wrong for a future minion.
@@ -123,6 +153,16 @@ TRICKY_TESTS = (
     "{'$os': true}.get(@os)",
     "([false] * 13 + [true] * 30)[@osmajorrelease]",
     "salt['grains.filter_by']({'$os': 1, 'default': 0}, grain='os')",
+    "salt['grains.filter_by']({'app': 1, 'cache': 0}, grain='roles')",
+    "salt['grains.filter_by']({'1?': 1}, grain='osmajorrelease')",
+    "salt['grains.filter_by']({'ber': 1, 'ams': 0}, 'zone', default=@site)",
+    "@id.split('.')[0].endswith('$short'[-1])",
+    "@id.split('.')[-1] == 'example'",
+    "@id | replace('-', '.') == '$id' | replace('-', '.')",
+    "'app' in grains.get('roles', []) | lower",
+    "grains.get('cores', '') | lower",
+    "grains.get('cores') | default(4, true) == 4",
+    "'roles' in grains",
     *["$filtered"] * 6,
     *["@site == '$site' | $filter | string"] * 2,
 )
@@ -205,6 +245,10 @@ TRICKY_ENTRIES = (
     "$key: {{ grains.net.zone }}",
     "$key: {{ @host }}\n${key}2: {{ @fqdn }}",
     "$key: {{ @serial }}",
+    "$key: {{ @site | lower }}",
+    "$key: {{ @id.split('-')[0] }}",
+    "$key: [{{ @site }}, {{ @site | replace('-', '_') == 'us_1' }}]",
+    "$key: [{{ @mem_total }}, {{ salt['grains.filter_by']({$mem_total: 1}, 'mem_total') }}]",
     "$key: {{ @site if $test else @os }}",
     "$key: {{ @site | $filter | string | json }}",
     "$key: {{ '%s-x' % @site }}",

@@ -25,6 +25,7 @@ _GRAINS = {
     "rack": ("r1", None, "r2", "R1"),
     "roles": (["app"], None, [], ["cache"], ["cache", "app"], ["App", "application"]),
     "gpu": (None, None, True, False),
+    "domain": ("lan", "example", ""),
     "serial": ("s1", "s2", "s3", "s4"),
 }
 _SENT = ["site", "zone", "mem_total", "cores", "rack", "gpu", "net"]
@@ -54,6 +55,8 @@ _JINJA.filters.update(JinjaFilter.salt_jinja_filters)
 class Tree:
     today: Minions
     future: Minions
+    # Today's minions again, each time with other values for a few grains.
+    changed: list[dict]
     # The master's settings, and its option inventory_grains.
     config: dict
     sent: list[str]
@@ -73,6 +76,7 @@ class Generator:
         tests = [guarded.replace("TEST", test) for test in forms.TRICKY_TESTS]
         entries = [_own(entry) for entry in (*tests, *forms.TRICKY_ENTRIES)]
         self._tricks = self._deck([*entries, *forms.TRICKY_FILES])
+        self._idioms = self._deck(list(map(_own, forms.IDIOMS)))
         self._targets = self._deck(forms.TRICKY_TARGETS)
         self._filters = self._deck(sorted(name for name in _JINJA.filters if not _IMPURE.search(name)))
 
@@ -84,7 +88,8 @@ class Generator:
         ids = {f"{dice.choice(kinds)}{dice.choice([1, 3, 12])}{dice.choice(ends)}" for _ in range(8)}
         future = self._minions([*sorted(ids - set(today)), "w?b1"], None)
         del future[dice.choice(list(future))]["site"]
-        self._tree = tree = Tree(today, future, {**_CONFIGS[number % len(_CONFIGS)]}, list(_SENT), {})
+        changed = [self._changed(one, [*some.values()]) for some in (today, future) for one in today.values()]
+        self._tree = tree = Tree(today, future, changed, {**_CONFIGS[number % len(_CONFIGS)]}, list(_SENT), {})
         tree.sent += ["host", "fqdn"] * (number % 2)
         tree.config["nodegroups"] = {"group": self._fill("$head* or G@roles:$role", "")}
         # If the merge itself cannot be proved, a few files show that as well as many.
@@ -93,6 +98,8 @@ class Generator:
         recurring = map(_own, forms.RECURRING_ENTRIES)
         self._forms = {name: next(self._tricks) if at % 5 in (1, 3) else None for at, name in enumerate(names)}
         self._forms.update(zip(names[4::5], recurring, strict=False))
+        self._forms.update(zip(names[2::10], self._idioms, strict=False))
+        self._host_files = forms.HOST_FILES[number // 2 % len(forms.HOST_FILES)] if number % 2 == 0 else None
         self._top_tests = ("", "$test", "", "$test", "", "", "", "", "", "", "", "", "$tricky")[number % 13]
         for name in (*names, "top"):
             self.rewrite(name)
@@ -102,11 +109,26 @@ class Generator:
         """Write one part of the tree. A form that ``is_hopeless`` for today's minions gives way to a plain one."""
         if name == "top":
             self._tree.parts[name] = {"top.sls": self._top()}
+            if self._host_files:
+                self._add_host_files(self._tree.parts[name], *self._host_files)
             return
         form = self._forms[name] if not is_hopeless else None
         first, *others = re.split(r"\n--- (\S+)\n", self._fill(form, name) if form else self._plain(name))
         texts = {"init.sls": first, **dict(zip(others[::2], others[1::2], strict=True))}
         self._tree.parts[name] = {f"{name}/{path}": text + "\n" * path.endswith(".sls") for path, text in texts.items()}
+
+    def _add_host_files(self, files: dict[str, str], expression: str, name_of: Callable[[str], str]) -> None:
+        # Salt would read a wildcard in the id as a glob for files.
+        self._tree.future.pop("w?b1", None)
+        files["top.sls"] += f"  '{{{{ grains.id }}}}':\n    - ignore_missing: true\n    - hosts.{{{{ {expression} }}}}\n"
+        for at, minion in enumerate([*self._tree.today][:2] + [*self._tree.future][:2]):
+            files[f"hosts/{name_of(minion).replace('.', '/')}.sls"] = f"own: {at}\napp: {{a: own{at}}}\n"
+
+    def _changed(self, grains: dict, others: list[dict]) -> dict:
+        other = self._dice.choice([one for one in others if one is not grains])
+        names = self._dice.sample([*_GRAINS, "net"], 6)
+        kept = {name: value for name, value in grains.items() if name not in names}
+        return {**kept, **{name: other[name] for name in names if name in other}}
 
     def _minions(self, ids: list[str], values: int | None) -> Minions:
         found = {}
@@ -170,6 +192,7 @@ class Generator:
             "role": dice.choice(grains["roles"] or ["cache"]),
             "known": dice.choice(list(self._tree.today)),
             "prefix": grains["site"][:2],
+            "short": minion.partition(".")[0],
             "head": head,
             "tail": tail,
             "middle": middle,
