@@ -8,6 +8,8 @@ export const ABILITIES = {
   outcomes: '1',
   /** The service understands the rule operator `like` and a default merge strategy. */
   matching: '1',
+  /** The service understands the stops of an export, and rules on a list's positions and length. */
+  stops: '1',
 } as const;
 
 export type Ability = keyof typeof ABILITIES;

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, isStopName } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { keepJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
@@ -33,7 +33,7 @@ export function buildPillar(
       resolver ??= createResolver(finderOf(keys), { facts, grains, opened });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
-        pillar[key.name] = keepJson({}, json);
+        if (!isStopName(key.name)) pillar[key.name] = keepJson({}, json);
         continue;
       }
       const { value, isMarked } = resolver.resolve(key.name);

@@ -23,6 +23,7 @@ export {
   type Resolver,
 } from './outlines/resolve.ts';
 export { GENERATED_TEXT, isStandIn } from './outlines/stand-ins.ts';
+export { describeStop, stopApplies, stopsIn } from './outlines/stops.ts';
 export { type EstateView, type Plan, planMerge } from './plan.ts';
 export { hasDefinitions, withPolicies } from './policies.ts';
 export { type Candidate, factOf, fitRuled, ruleHolds } from './rules/holds.ts';

@@ -1,7 +1,7 @@
 import {
   type Call,
   COLLECTIONS_KEY,
-  ColonnadeError,
+  ColonnadeError, isStopName,
   LIMITS,
   type mergerCompile,
   quantity,
@@ -161,7 +161,7 @@ function resolveBlind(keys: readonly LayeredKey[], own: Own): [name: string, val
   const { resolve, faults } = createResolver((name) => byName.get(name), own);
   const values = delivered.map(({ name }): [string, Value] => [name, resolve(name).value]);
   const [fault] = faults;
-  if (fault === undefined) return values;
+  if (fault === undefined) return values.filter(([name]) => !isStopName(name));
   const error = faultError(fault);
   throw fault.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;
 }

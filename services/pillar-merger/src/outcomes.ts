@@ -1,6 +1,7 @@
 import {
   type BridgeErrorCode,
   type Call,
+  COMPARE_EVENT,
   ColonnadeError,
   clipText,
   type estateNoteOutcomes,
@@ -110,6 +111,7 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
 ): E {
   const outcome = (ended: EntryOutcome): void => {
     events.outcome(ended);
+    if (ended.request?.event === COMPARE_EVENT) return;
     const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
     if (request === undefined || wasAnswered) return;
     const { minion_id: minionId, pillarenv } = request;

@@ -98,6 +98,13 @@ class Master:
     def call(self, method, route, body=None, **how):
         return call_api(self._options, self._token, method, route, body, **how)
 
+    def run(self, *words: str) -> str:
+        """Run the CLI, and return all that it prints."""
+        env = {"HOME": str(self.folder), "COLONNADE_URL": self._options["api_url"], "COLONNADE_TOKEN": self._token}
+        done = subprocess.run([*self._settings["cli"], *words], env=env, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stderr
+        return done.stdout + done.stderr
+
     def collections(self) -> list[dict]:
         """Return this master's collections. All masters share one estate, which can fill several pages."""
         found = list_all(self._options, self._token, "/collections")
@@ -131,6 +138,10 @@ class Master:
         """Register a new minion, and return its pillar from Colonnade."""
         named = {"collections": [f"{self.id}.{one}" for one in collections]}
         self.call("PUT", f"/masters/{self.id}/minions/{minion}", named, headers={"If-None-Match": "*"})
+        return self.change(minion, grains)
+
+    def change(self, minion: str, grains: dict) -> dict:
+        """Send a minion's grains, and return its pillar from Colonnade."""
         send_inventory(self._options, minion, facts_of(with_names(minion, grains), self._options))
         return self.pillar_of(minion)
 

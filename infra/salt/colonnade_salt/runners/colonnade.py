@@ -55,11 +55,12 @@ def export(
     restructure=False,
     pillarenv=None,
     secret_files=None,
+    partial=None,
 ):
     """
     Import this master's pillar files into Colonnade. Without ``apply=True``, only show a preview.
 
-    Files under ``not_proved`` get no membership rule. On a terminal the report is short; ``--out=json`` has it all.
+    Files under ``frozen`` get no membership rule. On a terminal the report is short; ``--out=json`` has it all.
 
     token_file
         A file that contains an API token with permission to import. It must have mode 0600 and belong to Salt's user.
@@ -77,6 +78,8 @@ def export(
         A JSON file with the grains of salt-ssh hosts: the output of ``salt-ssh '*' grains.items --static --out=json``.
     restructure
         Replace the collections and whole secrets of an earlier export, and delete any obsolete pillars.
+    partial
+        Where the export doesn't know a file's values, serve the rest instead of an error. Later exports remember this.
     replace_secrets
         Overwrite the secrets of an earlier export.
     share
@@ -96,7 +99,7 @@ def export(
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files, "share": share}
-    writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure}
+    writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure, "partial": partial}
     return _report(_of_move("export_estate"), token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
 
 

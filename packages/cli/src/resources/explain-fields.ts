@@ -1,5 +1,5 @@
 import type { Answer } from '@colonnade/api-client';
-import { type ExplainedField, SECRET_MASK } from '@colonnade/contracts';
+import { type ExplainedField, isStopName, SECRET_MASK } from '@colonnade/contracts';
 import { entriesOf, isMapping, isPlainText, type Value } from '@colonnade/value';
 import { isMarker, outlineOf, outlineText, tagOf, writePath, writeReference } from '@colonnade/value/outline';
 import { textOf, valueText } from '../terminal/answers.ts';
@@ -36,11 +36,11 @@ function rowsOf(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'sour
       .join(' and ');
   const notes = [
     ...(lost.length === 0 ? [] : [`, over ${lost.map(originText).join(' and ')}`]),
-    ...(hidden ? [' (hidden: available only through references)'] : []),
+    ...(hidden ? [` (hidden: ${isStopName(name) ? 'the minion gets a partial pillar' : 'available only through references'})`] : []),
   ];
   return fields.map((field) => ({
     path: pathText(name, field.path),
-    value: omitsValues ? '' : purged ? '(purged)' : fieldValue(field),
+    value: omitsValues ? '' : purged ? '(purged)' : isStopName(name) ? '(stopped)' : fieldValue(field),
     source: `${scopesText(field.from)}${markerText(field)}${notes.join('')}`,
   }));
 }

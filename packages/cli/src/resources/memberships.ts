@@ -10,7 +10,9 @@ import { showTable, textOf } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
-import { readModel } from './minion-model.ts';
+import { canAsk, confirmEffect } from '../terminal/prompt.ts';
+import { type Model, readGrants, readModel } from './minion-model.ts';
+import { liftStops } from './minion-stops.ts';
 
 const ARGS = {
   master: { help: 'logical master, or a glob' },
@@ -25,6 +27,7 @@ const ADD_OPTIONS = {
   ...OPTIONS,
   collection: { value: 'ID', repeat: true, help: 'a collection; repeatable' },
   like: { value: 'MINION', help: 'copy the collections that this minion of the same master was added to' },
+  yes: { short: 'y', help: 'do not ask before --like grants secrets' },
 } as const;
 const MANY =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
@@ -119,8 +122,9 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   const model = like === undefined ? undefined : await readModel(session.api(), args.master, like);
   for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
+  const lifts = model && (await findLifts(session, model, minions, collection));
   const changes = minions.flatMap(({ master, id, etag, collections: before, warnings }): Change[] => {
-    const after = apply(action, [...(model?.collections ?? []), ...before], collection);
+    const after = apply(action, [...(lifts?.get(id) ?? []), ...(model?.collections ?? []), ...before], collection);
     // Writing a minion unchanged ends the warning that it may lack collections.
     if (etag !== undefined && warnings === undefined && after.join() === before.join()) return [];
     return [{ master, id, etag, before, after }];
@@ -128,6 +132,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   if (!json)
     await showTable(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
   const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
+  if (model) await confirmSecrets(session, changes, dryRun || yes);
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
       await confirmLoss(
@@ -143,6 +148,28 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   if (dryRun) await checkSome(session, changes);
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
+}
+
+/** Returns, by minion, the further collections that lift its stops. */
+async function findLifts(session: Session, model: Model, minions: readonly Target[], added: readonly string[]) {
+  const lifts = new Map<string, string[]>();
+  for (const minion of minions) {
+    const named = apply('add', [...model.collections, ...minion.collections], added);
+    const { collections, warnings } = await withinRate(session, () => liftStops(session.api(), model, minion, named));
+    for (const warning of warnings) session.out.note(`warning: ${warning}`);
+    lifts.set(minion.id, collections);
+  }
+  return lifts;
+}
+
+/** Without a terminal it only lists them, because --like has never required --yes. */
+async function confirmSecrets(session: Session, changes: readonly Change[], isConfirmed: boolean) {
+  const joined = changes.flatMap(({ before, after }) => after.filter((id) => !before.includes(id)));
+  const { secrets } = await withinRate(session, () => readGrants(session.api(), joined));
+  if (secrets.length === 0) return;
+  const text = `The new collections grant these secrets: ${secrets.join(', ')}`;
+  if (isConfirmed || !canAsk()) session.out.note(text);
+  else await confirmEffect(text, false);
 }
 
 async function readTargets(session: Session, { master, id: ids }: Given['args']): Promise<Target[]> {

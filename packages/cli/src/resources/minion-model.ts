@@ -1,6 +1,8 @@
 import type { Api } from '@colonnade/api-client';
-import { LIMITS, minionEnv } from '@colonnade/contracts';
-import { isGeneratedName } from '@colonnade/value/outline';
+import { isStopName, LIMITS, minionEnv, type PillarView, STOPS_MARKER } from '@colonnade/contracts';
+import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
+
+export type Model = Awaited<ReturnType<typeof readModel>>;
 
 /**
  * Reads the memberships that `minion add --like` copies, with warnings about the ways in which a copy can differ from
@@ -8,22 +10,51 @@ import { isGeneratedName } from '@colonnade/value/outline';
  * @throws ColonnadeError `not_found`
  */
 export async function readModel(api: Api, master: string, id: string) {
-  const { collections } = await api.call('GET /masters/:master/minions/:id', { params: { master, id } });
+  const minion = await api.call('GET /masters/:master/minions/:id', { params: { master, id } });
+  const { collections, rule_collections: byRule = [] } = minion;
   const ruled: string[] = [];
   for (const one of collections)
     if ((await api.call('GET /collections/:id', { params: { id: one } })).rule !== undefined) ruled.push(one);
-  const body = { scopes: [minionEnv(id, master)], limit: BigInt(LIMITS.pageRows) };
-  const { items } = await api.call('POST /pillars/search', { body });
-  const own = items.map(({ name }) => name).filter((name) => !isGeneratedName(name));
+  const names = (await readScope(api, minionEnv(id, master))).map(({ name }) => name);
+  const marker = await api.tryCall('GET /collections/:id', { params: { id: master + STOPS_MARKER } });
+  const older = marker ? [] : collections.filter((one) => one.startsWith(`${master}.sls.`));
   const doubts = [
     [
       `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,
-      own.sort(),
+      names.filter((name) => !isGeneratedName(name) && !isStopName(name)).sort(),
     ],
     ['these collections are copied even if a minion does not match their rules', ruled],
+    [
+      `these secrets may belong to ${id} alone, which an older export can't tell (export again with restructure=True)`,
+      (await readGrants(api, older)).secrets,
+    ],
   ] as const;
-  const warnings = doubts.flatMap(([what, names]) =>
-    names.length > 0 ? `${what}: ${names.join(', ')}` : [],
-  );
-  return { collections, warnings };
+  const warnings = doubts.flatMap(([what, some]) => (some.length > 0 ? `${what}: ${some.join(', ')}` : []));
+  return { master, id, collections, byRule, hasStops: marker !== undefined, warnings };
+}
+
+/** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
+export async function readGrants(api: Api, collections: readonly string[]) {
+  const pillars: PillarView[] = [];
+  const ids = new Set(collections);
+  // The loop also visits the parents that are added along the way.
+  for (const id of ids) {
+    const { parent_id: parent, pillarenv } = await api.call('GET /collections/:id', { params: { id } });
+    if (parent) ids.add(parent);
+    pillars.push(...(await readScope(api, pillarenv)));
+  }
+  return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };
+}
+
+async function readScope(api: Api, scope: string, cursor?: string): Promise<PillarView[]> {
+  const body = { scopes: [scope], limit: BigInt(LIMITS.pageRows), ...(cursor && { cursor }) };
+  const { items, next_cursor: next } = await api.call('POST /pillars/search', { body });
+  return next ? [...items, ...(await readScope(api, scope, next))] : items;
+}
+
+function secretsOf({ name, outline, is_secret }: PillarView): string[] {
+  if (outline === undefined) return is_secret ? [name] : [];
+  return markersIn(outline)
+    .filter(({ tag, marker }) => (tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag)))
+    .map(({ path }) => showPath(path, name));
 }

@@ -32,10 +32,15 @@ export function isWholeSecret({ is_secret, outline, fields }: Holder): boolean {
   return is_secret === true && outline === undefined && fields === undefined;
 }
 
+/** Whether a marker is a stop of an export, which fails on purpose. */
+export function isStop(marker: Value | undefined): boolean {
+  return tagOf(marker) === '!ref' && String(contentOf(marker as ValueObject)).startsWith('colonnade_stop:');
+}
+
 /** Formats the value that a minion gets for one field, on one line. */
 export function showField({ value, is_secret, marker, fault }: ExplainedField): string {
   if (tagOf(marker) === '!remove') return '(removed)';
-  if (fault !== undefined) return '(broken)';
+  if (fault !== undefined) return isStop(marker) ? '(stopped)' : '(broken)';
   if (typeof value !== 'object' || value === null) return showBriefly({ value, is_secret });
   return escapeInvisible(writeOutline(value)).replaceAll('"*******"', MASK).slice(0, LINE_CHARS);
 }

@@ -7,6 +7,8 @@ import { zPillarenvRequest } from '../pillars/merger.ts';
 
 /** Keys, functions, messages and ACL rules of the Redis bridge between Salt masters and pillar-merger. */
 export const BRIDGE_EVENT = 'master_get_pillar_data';
+/** Asks for a pillar that the minion won't receive, so the request leaves its state alone. */
+export const COMPARE_EVENT = 'master_compare_pillar_data';
 export const BRIDGE_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
 /** Holds the name of a merger that has recently passed its checks. */
@@ -42,7 +44,7 @@ export const zBridgeRefresh = z.strictObject({
 /** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
 export const zBridgeRequest = z.strictObject({
   v: int({ min: 1, max: 1 }),
-  event: z.literal(BRIDGE_EVENT),
+  event: z.enum([BRIDGE_EVENT, COMPARE_EVENT]),
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest,

@@ -5,6 +5,8 @@ import {
   isWholeSecret,
   LIMITS,
   readOutline,
+  STOP,
+  isStopName,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { kindOf } from '@colonnade/policies/kinds';
@@ -36,6 +38,7 @@ import { writeFilled } from './json.ts';
 import { type Measure, measure, measureContainer } from './measure.ts';
 import { applyRemovals } from './removals.ts';
 import { isStandIn, placeholderForGenerated, standInFor } from './stand-ins.ts';
+import { describeStop, stopApplies } from './stops.ts';
 
 /** The reserved pillar name that references use to access a minion's facts. */
 const FACTS_NAME = 'colonnade';
@@ -59,6 +62,8 @@ export type ResolveOptions = {
   opened?: ReadonlyMap<PillarRecord, Value> | undefined;
   /** Assumes that per-minion generated values exist instead of reading them. Valid only without `opened`. */
   supposesGenerated?: boolean;
+  /** Resolves each stop to its message, so that it counts as a value instead of a fault. */
+  showsStops?: boolean;
   /** After this many faults, the remaining markers resolve to null. Defaults to 1. */
   mostFaults?: number;
 };
@@ -94,7 +99,7 @@ export type Resolver = {
 };
 
 export function faultError({ name, path, reason }: Fault): ColonnadeError {
-  return new ColonnadeError('value_invalid', `${showPath(path, name)}: ${reason}`);
+  return new ColonnadeError('value_invalid', isStopName(name) ? reason : `${showPath(path, name)}: ${reason}`);
 }
 
 /** A part of an outline with its markers resolved. */
@@ -317,6 +322,7 @@ export function createResolver(
       return { node: grainAt(reference), isSecret: false, chain: 0, isGrain: true };
     if (kindOf(name) !== undefined) throw new Unresolvable(`${show(reference)} is a policy definition`);
     let place = mergedName(name);
+    if (place === undefined && name === STOP) return { node: passStop(reference), isSecret: false, chain: 0 };
     if (place === undefined) throw missing(reference);
     if (place.isSecret && opened === undefined)
       return { ...place, node: standInFor([standInForName(name, place.node), [...keys]]) };
@@ -330,6 +336,13 @@ export function createResolver(
       place = { ...place, node: memberOf(place.node, step) };
     }
     return place;
+  }
+
+  function passStop(stop: Reference): Value {
+    const message = `the export stopped this pillar: ${describeStop(stop)}`;
+    if (options.showsStops) return message;
+    if (stopApplies(stop, find)) throw new Unresolvable(message);
+    return null;
   }
 
   /** Allows only scalars, so that a minion can't inject keys, markers or stand-ins into its pillar. */

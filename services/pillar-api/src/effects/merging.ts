@@ -57,6 +57,7 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
       grains,
       supposesGrains,
       supposesGenerated: true,
+      showsStops: true,
       mostFaults: MOST_FAULTS,
     });
     const resolve: Merging['resolve'] = (name, evenHidden) => {

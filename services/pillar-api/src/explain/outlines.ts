@@ -1,4 +1,4 @@
-import { ColonnadeError, type Explained, LIMITS, MERGE_OPTIONS, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, type Explained, isStopName, LIMITS, MERGE_OPTIONS, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import {
   createResolver,
@@ -66,7 +66,11 @@ export async function explainOutlines(
     room -= canonicalBytes(resolution.value).length;
     if (room < 0) throw new ColonnadeError('too_large', 'the resolved values');
     const faults = resolved.faults.filter(({ name }) => name === key.name);
-    return [{ ...key, hidden: isHidden(one), fields: describeFields(one, resolution, faults, targets) }];
+    const fields = describeFields(one, resolution, faults, targets);
+    if (!isStopName(key.name)) return [{ ...key, hidden: isHidden(one), fields }];
+    // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
+    const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
+    return stops.length === 0 ? [] : [{ ...key, hidden: isHidden(one), fields: stops }];
   });
   return { ...answer, keys };
 }

@@ -1,6 +1,7 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
-// minion joins those by itself, so somebody has to be told.
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+// minion joins those by itself, so somebody has to be told. An export with stops knows exactly who is affected, so
+// this file covers only the older ones.
+import { ColonnadeError, quantity, STOPS_MARKER } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { shareRun } from '@colonnade/service-kit';
 import { oncePerList } from '../estate/collection-index.ts';
@@ -15,8 +16,11 @@ type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 /** How `colonnade.export` ends the names of these collections. */
 const MARK = ' (not proved)';
-const MINIONS_NAMED = 10;
 const NONE_OF_THEM = 'none of the collections that the export could not write rules for';
+
+export const findMastersWithStops = oncePerList((all) =>
+  all.flatMap(({ id }) => (id.endsWith(STOPS_MARKER) ? id.slice(0, -STOPS_MARKER.length) : [])),
+);
 
 const findMarked = oncePerList((all) =>
   all.filter(({ name, rule }) => name.endsWith(MARK) && !rule).map(({ id }) => id),
@@ -24,11 +28,12 @@ const findMarked = oncePerList((all) =>
 
 /** Returns the marked collections that still have no rule, and those of the masters that have members in them. */
 async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
-  const ids = findMarked(await store.listCollections());
+  const all = await store.listCollections();
+  const [ids, withStops] = [findMarked(all), findMastersWithStops(all)];
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
-    if (await store.hasMinion({ masters: [id], inEach: [ids] })) masters.push(id);
+    if (!withStops.includes(id) && (await store.hasMinion({ masters: [id], inEach: [ids] }))) masters.push(id);
   return { ids, masters };
 }
 
@@ -75,12 +80,11 @@ export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ wa
       }
     last = { clock, marked: JSON.stringify(marked), keys };
     if (keys.size === 0) return {};
-    const named = [...keys].sort().slice(0, MINIONS_NAMED).join(', ');
-    const more = keys.size > MINIONS_NAMED ? ` and ${keys.size - MINIONS_NAMED} more` : '';
+    const named = [...keys].sort().join(', ');
     const who = quantity(keys.size, 'new minion is', 'new minions are');
     return {
       warnings: [
-        `${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}${more}. ${advise('MASTER', 'ID')}`,
+        `${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}. ${advise('MASTER', 'ID')}`,
       ],
     };
   };

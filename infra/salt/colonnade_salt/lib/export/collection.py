@@ -4,6 +4,12 @@ import dataclasses
 
 # Colonnade tells administrators about new minions that are in no collection whose name ends like this.
 NOT_PROVED = " (not proved)"
+# The name that a stop refers to, and the value of the hidden pillar that lifts one.
+STOP, LIFT = "colonnade_stop", True
+
+
+def stop_name(label: str) -> str:
+    return f"{STOP}/{label}"
 
 
 @dataclasses.dataclass(eq=False)
@@ -18,6 +24,8 @@ class Collection:
     untouched: set = dataclasses.field(default_factory=set)
     # The members that stay listed by name although somebody has given the collection a rule.
     listed: frozenset = frozenset()
+    # The outline of each stop, or LIFT, by name.
+    stops: dict = dataclasses.field(default_factory=dict)
 
     def lists(self, minion: str) -> bool:
         return minion in (self.listed if self.rule else self.members)

@@ -12,10 +12,10 @@ from .rules import grain_at, holds, is_understood
 
 _LIMIT = 64
 # Every minion also joins `00-merge` and `00-shared`.
-_ROOM = _LIMIT - 2
+ROOM = _LIMIT - 2
 
 
-def doubt_crowding(layers: list[Layer], plan: Plan, estate: Estate) -> None:
+def doubt_crowding(layers: list[Layer], plan: Plan, estate: Estate, follows_top: bool = False) -> None:
     """
     Distrust the files with the fewest members, until no minion can match too many collections.
 
@@ -28,19 +28,22 @@ def doubt_crowding(layers: list[Layer], plan: Plan, estate: Estate) -> None:
         return field == "minion_id" or (bool(types) and types <= {str, int, bool})
 
     of_layers = {layer: plan.of_file.get(layer.file, ()) for layer in layers if layer.rule}
-    if sum(map(len, of_layers.values())) <= _ROOM:
+    # A file that follows grains also puts its members into the collection of its stop, and so does a top file.
+    room = ROOM - 2 * follows_top
+    if sum(len(some) + bool(layer.followed) for layer, some in of_layers.items()) <= room:
         return
     groups, placed = [], set()
     for layer in sorted(of_layers, key=lambda one: -len(one.members)):
         grown = list(map(list, groups))
-        for rule in (one.rule for one in of_layers[layer] if one.rule and one not in placed):
+        stops = [layer.target] if layer.followed and not any(layer.target in group for group in groups) else []
+        for rule in (*stops, *(one.rule for one in of_layers[layer] if one.rule and one not in placed)):
             rule = rule if is_understood(rule) else {}
             free = (group for group in reversed(grown) if all(excludes(rule, one, is_scalar) for one in group))
             if group := next(free, None):
                 group.append(rule)
             else:
                 grown.append([rule])
-        if len(grown) > _ROOM:
+        if len(grown) > room:
             layer.distrust(f"may put a minion into more than {_LIMIT} collections")
         else:
             groups = grown

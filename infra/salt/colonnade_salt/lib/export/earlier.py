@@ -6,9 +6,11 @@ import re
 from ..api import ApiError, call_api
 from ..fleet import counted
 from ..outline import read_key
+from .collection import LIFT, stop_name
 from .naming import Names
 from .plan import MERGE_OPTIONS, MERGE_TITLE
-from .stored import Stored, list_all, read_stored
+from .stops import MARKER, TITLES
+from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
 
 
@@ -25,7 +27,7 @@ class Earlier:
         self._master = master = options["master"]
         self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS}
         of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
-        prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order"))
+        prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop"))
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
         self.collections = {key: one for key, one in found.items() if key.startswith(prefixes) or of_target.match(key)}
         ruled = [one for one in self.collections.values() if one.get("rule")]
@@ -41,11 +43,17 @@ class Earlier:
         own = {f"{master}.00-shared", merging, *self.collections}
         losing = _members_of_losing(minions, pillars_of_files, own, f"{master}.sls.")
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
+        stops = [place for place in pillars if place[1].startswith(stop_name("")) and place[0][1] not in losing]
+        self._stops = {place: pillars.pop(place) for place in stops}
         others = [(scope, name) for scope, name in pillars if scope[0] == "collection" and scope[1] in losing]
         self.pillars = {place: pillars[place] for place in pillars if place not in others}
         options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}
         is_current = found.get(merging, {}).get("name") == MERGE_TITLE
         self.names.is_outdated = bool(self.collections or merging in found) and not (is_current or restructure)
+        marker = found.get(f"{master}.{MARKER}", {})
+        self.names.has_stops = bool(restructure or marker or not (self.collections or merging in found))
+        self.had_stops = bool(marker)
+        self.is_partial = marker.get("name") == TITLES[True]
         # Somebody may have given an earlier estate a default strategy.
         self.default_strategy = options.get("*") if self.names.is_outdated else None
         self._overridden = [
@@ -96,6 +104,14 @@ class Earlier:
                 target = {"tgt_type": kind, "master": self._master, "minion_id": scope}
                 yield {"kind": "pillar", **target, "name": MERGE_OPTIONS, "value": {}}
 
+    def retire_stops(self, planned: list[dict]) -> list[dict]:
+        """Return the records that disarm the earlier stops that are not planned again. ``finish`` deletes them."""
+        for record in (one for one in planned if one["kind"] == "pillar"):
+            self._stops.pop((scope_of(record), record["name"]), None)
+        lift = {"kind": "pillar", "tgt_type": "collection", "outline": LIFT, "hidden": True}
+        places = (place for place in self._stops if place[0][0] == "collection")
+        return [{**lift, "collection_id": scope, "name": name} for (_, scope), name in places]
+
     def changes(self, plan, pillars):
         """Map each warning about changes to the earlier export to the subjects that it names."""
         was_whole = {name for (_, name), stored in self.pillars.items() if stored.is_whole_secret}
@@ -123,11 +139,12 @@ class Earlier:
 
     def finish(self, plan, pillars, known):
         """Unseal and delete the pillars that restructuring requires, which an import cannot do. Raises ``ApiError``."""
-        if not self._restructure:
-            return
         opening = [one for one in pillars if one.is_opening]
         steps = [("PUT", f"/pillars/{one.stored.pid}/outline", {"outline": one.outline()}) for one in opening]
-        steps += [("DELETE", f"/pillars/{stored.pid}", None) for _, stored in self._stale(plan)]
+        stale = [*self._stops.values(), *(stored for _, stored in self._stale(plan) if self._restructure)]
+        steps += [("DELETE", f"/pillars/{stored.pid}", None) for stored in stale]
+        if not (steps or self._restructure):
+            return
         for method, route, body in counted("restructured", steps, len(steps), "pillar"):
             try:
                 call_api(self._options, self._token, method, route, body, headers={"If-Match": "*"}, timeout_s=120)

@@ -16,6 +16,8 @@ class Estate:
     # Minion -> its id, grains, saltenv, pillarenv and trees.
     minions: dict = dataclasses.field(default_factory=dict)
     grains: dict = dataclasses.field(default_factory=dict)
+    # Minion -> the grains that an unproved file may follow, as JSON. This is empty if no file may.
+    samples: dict = dataclasses.field(default_factory=dict)
     # Minion -> name -> value.
     pillars: dict = dataclasses.field(default_factory=dict)
     # File -> member -> name -> value.

@@ -7,8 +7,11 @@ import json
 import re
 
 from . import rules
-from .dimensions import ABSENT, Dimension
+from .combinations import Combinations, find_combinations
+from .dimensions import ABSENT, OTHER, Dimension
+from .estate import Estate
 from .facts import filled
+from .reads import IDENTIFYING
 from .sharing import Division, find_divisions
 from .values import host_of, label_of, text_of
 
@@ -37,6 +40,27 @@ class Layer:
     proof: dict = dataclasses.field(default_factory=dict)
     # By name, what each case gets. This is None if only the values of the members are known.
     divisions: dict[str, list[Division]] = None
+    # The rule of its targets alone, if inventories have all that it tests. It stays when the file is distrusted.
+    target: dict = None
+    # For an unproved file that keeps its rule: today's values of its grains, and why it is not proved.
+    followed: Combinations = None
+    unproved: tuple = None
+
+    @property
+    def name(self) -> str:
+        return self.proof["name"] if self.proof["path"] else f"{self.file[1].replace('.', '/')}.sls"
+
+    @property
+    def grains(self) -> set[str]:
+        """The grains that the file is known to read."""
+        return {path[0] for path in self.proof["reads"] or ()}
+
+    @property
+    def may_be_personal(self) -> bool:
+        """Whether the file may give a host values that are meant for no other."""
+        ids = {word for _, text, _ in self.targets for word in re.split(r"[\s,@:]", text)}
+        is_named = any(minion in ids and not self.is_templated or _is_named_after(self, minion) for minion in self.members)
+        return self.divisions is None or bool(self.grains & IDENTIFYING) or is_named
 
     @property
     def label(self):
@@ -53,7 +77,18 @@ class Layer:
 
     def distrust(self, reason: str, line: int = 1) -> None:
         """Take the rule away. The first reason stays."""
-        self.rule, self.doubt = None, self.doubt or (line, reason)
+        self.rule, self.doubt = None, self.doubt or self.unproved or (line, reason)
+        self.followed = None
+
+    def follow(self, estate: Estate, reason: str, line: int = 1) -> None:
+        """Give up the proof. If the file reads only grains, it gets rules for the values that its members have."""
+        if self.rule and self.target and estate.samples:
+            self.followed = find_combinations(self.proof["reads"], self.members, estate, self.target)
+        if not self.followed:
+            return self.distrust(reason, line)
+        self.rule, self.divisions, self.unproved = self.target, None, (line, reason)
+        cells = [((at,), self.members[one.members[0]]) for at, one in enumerate(self.followed.found)]
+        self.proof.update(cells=cells, is_lenient=False, prints_method=False)
 
 
 def task_of(estate, layer=None):
@@ -61,7 +96,26 @@ def task_of(estate, layer=None):
     file, members = (layer.file, layer.members) if layer else (None, {})
     listed = (some for key, some in estate.listings.items() if any(file in files for _, files in key))
     minion = estate.minions[next(iter(members or next(listed, estate.minions)))]
-    return {"file": file, "given": estate.given.get(file, []), "minion": minion, "is_member": bool(members)}
+    samples = sorted({estate.samples[one] for one in (members if layer else estate.minions) if estate.samples})
+    given = estate.given.get(file, [])
+    return {"file": file, "given": given, "minion": minion, "is_member": bool(members), "samples": samples}
+
+
+def follow_top(proof: dict, estate: Estate, is_partial: bool) -> None:
+    """If an unproved top file reads only grains, replace its doubt with a cell for each of today's combinations."""
+    listings = {minion: listing for listing, minions in estate.listings.items() for minion in minions}
+    if not (followed := find_combinations(proof["reads"], listings, estate, rules.for_master(""))):
+        return
+    # A stop covers all other values, which keeps the rules of the files that everyone gets short.
+    cells = [((OTHER,), None)] * (is_partial and bool(followed.grains))
+    for at, one in enumerate(followed.found):
+        targets = {}
+        for target, files in listings[one.members[0]]:
+            for file in files:
+                targets.setdefault(text_of(file), []).append(target)
+        cells.append(((at,), {file: text_of(some) for file, some in targets.items()}))
+    proof.update(followed=followed, unproved=proof.pop("doubt"), cells=cells, listings=[])
+    proof.update(is_lenient=False, prints_method=False)
 
 
 def find_layers(estate, top_proof, nodegroups, sent):
@@ -84,6 +138,10 @@ def find_layers(estate, top_proof, nodegroups, sent):
             layer.distrust("the top file is not proved")
         else:
             _find_rule(layer, estate, top_proof, nodegroups, sent)
+        if layer.rule and not (unsent := rules.grains_in(layer.rule) - set(sent)):
+            layer.target = layer.rule
+        elif layer.rule and "followed" in top_proof:
+            layer.distrust(f"its target needs {min(unsent)} in inventory_grains")
     _find_own(layers.values())
     return list(layers.values())
 
@@ -95,7 +153,7 @@ def add_proof(layer, proof, estate, strategy):
     if layer.is_own:
         return
     if "doubt" in proof:
-        return layer.distrust(proof["doubt"][1], proof["doubt"][0])
+        return layer.follow(estate, proof["doubt"][1], proof["doubt"][0])
     dimensions, cells, guards = _cells_of(proof)
     parse = functools.cache(json.loads)
 
@@ -106,7 +164,7 @@ def add_proof(layer, proof, estate, strategy):
     for minion, given in layer.members.items():
         values = cells.get(tuple(one.choice_of(minion, estate.grains[minion]) for one in dimensions))
         if values is None or values.keys() != given.keys() or not all(is_given(minion, *one) for one in values.items()):
-            return layer.distrust(f"gives {minion} a value that no rule explains")
+            return layer.follow(estate, f"gives {minion} a value that no rule explains")
     layer.divisions = {
         name: find_divisions({choices: (one or {}).get(name) for choices, one in cells.items()}, dimensions, strategy)
         for name in layer.texts
@@ -114,12 +172,16 @@ def add_proof(layer, proof, estate, strategy):
     if layer.rule:
         layer.rule = rules.joined("all", [layer.rule, *guards])
         shares = (share for some in layer.divisions.values() for one in some for share in one.shares)
-        if not all(_fits(layer.rule, *(rule for _, rule in share.conditions)) for share in shares):
-            layer.distrust("needs a longer rule than Colonnade allows")
+        needed = [[layer.rule, *(rule for _, rule in share.conditions)] for share in shares]
+        needed += [[layer.target, *one] for one in proof["failures"] if layer.target and estate.samples]
+        if not all(_fits(*parts) for parts in needed):
+            layer.follow(estate, "needs a longer rule than Colonnade allows")
 
 
 def _cells_of(proof: dict) -> tuple[list[Dimension], dict[tuple, dict | None], list[dict]]:
     """Return the dimensions, the values by choices, and a condition for each grain without which the file fails."""
+    if "followed" in proof:
+        return [proof["followed"]], dict(proof["cells"]), []
     dimensions, guards = list(map(Dimension.of, proof["dimensions"])), []
     cells = {tuple(choices): values for choices, values in proof["cells"]}
     for at, one in enumerate(dimensions):

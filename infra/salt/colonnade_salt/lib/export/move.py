@@ -3,7 +3,9 @@
 import dataclasses
 import functools
 import itertools
+import json
 import os
+import re
 import sys
 import time
 
@@ -25,19 +27,23 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .layers import add_proof, find_layers, task_of
-from .notices import advise_on_new_hosts, find_frozen, find_kept_rules, find_notices, find_unproved
+from .known_secrets import KnownSecrets
+from .layers import add_proof, find_layers, follow_top, task_of
+from .notices import advise_on_new_hosts, advise_on_stops, find_frozen, find_kept_rules, find_notices, find_unproved, list_frozen
+from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
 from .plan import Limits, Plan, is_shared_by_name
+from .reads import IDENTIFYING
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy
 from .secret_fields import Pillar
 from .shared_secrets import find_copies, share_secrets
 from .sources import Sources
+from .stops import Stops
 from .stored import scope_of
 from .targets import keep_targets
-from .upgraded import find_outdated
+from .upgraded import find_outdated, supports_stops
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold
 from .wording import failed, for_terminal, format_warnings, listed, refusals_of, some_of
@@ -45,6 +51,7 @@ from .wording import failed, for_terminal, format_warnings, listed, refusals_of,
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
 _NO_FILES = "this master has no pillar files in pillar_roots or git_pillar"
+_TOO_OLD = "stops need every pillar-api and merger to have the release of this module: upgrade them, then export again"
 _REFUSALS = {
     401: "the token is wrong or has expired",
     403: "the export needs a token with the role admin",
@@ -69,11 +76,13 @@ class Choices:
     replace_secrets: bool = False
     share: bool = True
     restructure: bool = False
+    # None keeps the choice of the earlier export.
+    partial: bool = None
 
     def __post_init__(self):
         for field in dataclasses.fields(self):
             value = getattr(self, field.name)
-            if field.type is bool and not isinstance(value, bool):
+            if field.type is bool and not isinstance(value, bool) and value is not field.default:
                 raise misconfigured(f"{field.name} must be True or False")
             if field.type is list:
                 globs = value if isinstance(value, list) else [] if value is None else str(value).split(",")
@@ -104,22 +113,38 @@ def export_estate(opts, token_file, **arguments):
     if not estate.errors and not any(estate.pillars.values()):
         advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
         return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
+    earlier = Earlier(options, token, estate.pillars, choices.restructure)
+    probe = functools.partial(_importer(options, token, False, KnownSecrets()), dry_run="true")
+    if is_too_old := earlier.names.has_stops and not supports_stops(options["master"], probe):
+        if earlier.had_stops:
+            return failed("Nothing was imported.", [_TOO_OLD])
+        earlier.names.has_stops = False
+    choices.partial = earlier.is_partial if choices.partial is None else choices.partial
+    estate.samples = _samples_of(estate, options) if earlier.names.has_stops else {}
     layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
     if problems := listed(estate.errors) or _find_unsteady(layers):
         return _secrecy_of(estate, choices).known.masked(failed("Nothing was imported.", problems))
-    earlier = Earlier(options, token, estate.pillars, choices.restructure)
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
-    plan, records, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
+    plan, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     # Omit the report, because collection ids repeat the name in a form that masking would miss.
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(failed("Nothing was imported.", [problem]))
+    stops, stop_records = Stops(plan, estate, earlier.names), []
+    if earlier.names.has_stops:
+        require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
+        stops.add(layers, top_proof)
+        stop_records = list(stops.records(choices.partial))
+    records = list(_records(estate, plan, options, earlier))
+    lines = ((line, one) for line, one in enumerate(records, 1) if one["kind"] == "pillar")
+    pillars = {line: pillars[scope_of(one), one["name"]] for line, one in lines}
     grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
     records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
     records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
     records.extend(plain_records(options["master"], sorted({*choices.plain, *remembered})))
+    records.extend([*stop_records, *earlier.retire_stops(stop_records)])
     send = _importer(options, token, choices.replace_secrets, secrecy.known)
     if problems := find_outdated(plan, earlier.names.rules, functools.partial(send, dry_run="true")):
         return failed("Nothing was imported.", problems)
@@ -134,10 +159,15 @@ def export_estate(opts, token_file, **arguments):
     found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
     warnings = format_warnings(found, is_brief)
     warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
+    warnings.extend([f"new hosts may get partial pillars, because {_TOO_OLD} with restructure=True"] * is_too_old)
     report = {**_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), "warnings": warnings}
     report.update({"looks_random": paths} if (paths := find_random(pillars.values())) else {})
     report["not_proved"] = unproved = find_unproved(layers, top_proof)
-    if unproved:
+    unknown = {"frozen": list_frozen(layers, top_proof), "stops": stops.lines}
+    report.update({field: some for field, some in unknown.items() if some})
+    if earlier.names.has_stops and (unproved or stops.lines):
+        report["new_hosts"] = advise_on_stops(options["master"], choices.partial)
+    elif unproved:
         keeps_rules = bool(earlier.of_targets or find_kept_rules(plan))
         report["new_hosts"] = advise_on_new_hosts(unproved, options["master"], keeps_rules)
     own = {line: pillar.problems for line, pillar in pillars.items() if pillar.problems}
@@ -152,7 +182,7 @@ def export_estate(opts, token_file, **arguments):
     if problems:
         report.update(failed("Nothing was imported. Fix the problems that are listed above.", problems))
     elif not choices.apply:
-        warnings.extend(_find_strangers(estate, bridge, choices.keep))
+        warnings.extend(_find_strangers(estate, bridge, choices.keep, earlier.had_stops))
         report["summary"] = "This is a preview. To import, run it again with apply=True."
     else:
         say("importing")
@@ -197,6 +227,12 @@ def _render(opts, sources, choices):
     return estate
 
 
+def _samples_of(estate: Estate, options: dict) -> dict[str, str]:
+    names = [name for name in sent_grains(options) if name not in IDENTIFYING]
+    picked = ((minion, {name: one[name] for name in names if name in one}) for minion, one in estate.grains.items())
+    return {minion: sys.intern(json.dumps(grains, default=str)) for minion, grains in picked}
+
+
 def _prove(opts, sources, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
     strategy = _strategy_of(opts)
@@ -206,6 +242,8 @@ def _prove(opts, sources, estate, choices, sent):
         return [], None
     if reason := _doubt_master(opts, sources, estate):
         top_proof["doubt"] = 1, reason
+    elif "doubt" in top_proof:
+        follow_top(top_proof, estate, choices.partial)
     groups = opts.get("nodegroups") or {}
     nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
     layers = find_layers(estate, top_proof, nodegroups, sent)
@@ -247,10 +285,10 @@ def _find_unsteady(layers):
 
 
 def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
-    """Return the plan, its records, its pillars by record number, and warnings if it keeps per-target collections."""
+    """Return the plan, its pillars by scope and name, and warnings if it keeps per-target collections."""
     # A secret cannot hold a reference, and only a plan shows what is secret.
     limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
-    _keep_named_members(layers, earlier.names, options["master"])
+    _keep_named_members(layers, top_proof, earlier.names, options["master"])
     while True:
         plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), {}
         if earlier.of_targets:
@@ -258,11 +296,11 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         else:
             plan.add_layers(layers, is_top_proved="doubt" not in top_proof)
         plan.add_merge_options(earlier.default_strategy)
-        records = list(_records(estate, plan, options, earlier))
         pillars = {}
-        for line, record in enumerate(records, 1):
+        for record in _records(estate, plan, options, earlier):
             if record["kind"] == "pillar":
-                pillars[line] = pillar = Pillar(record, earlier.stored(plan, scope_of(record), record["name"]))
+                place = scope_of(record), record["name"]
+                pillars[place] = pillar = Pillar(record, earlier.stored(plan, *place))
                 joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
                 pillar.mark(secrecy, joins_lists, choices.restructure)
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
@@ -270,16 +308,19 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
             limits.unreferred | clashes,
             # A minion can ask for a single collection, so removing a secret from its pillar would not hide it.
             limits.without_exceptions | {one.name for one in pillars.values() if one.reasons} & plan.excepted,
+            limits.personal | find_personal(layers if earlier.names.has_stops else [], plan, pillars, estate),
         )
         is_outdated = withhold(layers, top_proof, plan, pillars.values(), estate)
         if stricter == limits and not is_outdated:
-            return plan, records, pillars, doubts
+            return plan, pillars, doubts
         limits = stricter
 
 
-def _keep_named_members(layers, names, master):
+def _keep_named_members(layers, top_proof, names, master):
     """A file whose members an earlier release listed by name gets its rule only with ``restructure``."""
-    for layer in (one for one in layers if names.is_outdated and one.rule and not one.is_own):
+    for layer in (one for one in layers if not names.has_stops and one.rule and not one.is_own):
+        if not (names.is_outdated or layer.proof.get("is_new_idiom") or top_proof.get("is_new_idiom")):
+            continue
         earlier = names.of_file(master, layer.label)
         if not any(map(names.rules.get, earlier)) and (earlier or is_shared_by_name(layer, names, master)):
             layer.distrust("keeps its earlier members until restructure=True")
@@ -342,11 +383,11 @@ def _importer(options, token, replace_secrets, known):
 
 def _report(plan, preview, estate):
     def line(one):
-        return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars)}"
+        return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars or one.stops)}"
 
     kept = {name: f"stays in {some_of(files)}" for name, files in estate.kept_in.items()}
     return {
-        "collections": {one.id: line(one) for one in plan.collections.values()},
+        "collections": {one.id: line(one) for _, one in sorted(plan.collections.items())},
         "records": _counts(preview, is_done=False),
         **({"kept": kept} if kept else {}),
     }
@@ -375,7 +416,7 @@ def _report_secrets(pillars, shared):
 
 
 def _risks(plan, pillars, secrecy, options):
-    by_grains = {one.id for one in plan.collections.values() if one.rule and grains_in(one.rule)}
+    by_grains = {one.id for one in plan.collections.values() if one.pillars and one.rule and grains_in(one.rule)}
     referring = {name for one in plan.collections.values() for name, value in one.pillars.items() if grains_used(value)}
     with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     return {
@@ -398,21 +439,31 @@ def _bridge(opts):
     conf = {**read_options(opts, (), given_options(opts)), "budget_ms": COMPARE_LIMIT_MS, "register": False}
     redis = import_redis()
 
-    def pillar_of(minion):
+    def request(minion: dict, **how: str) -> dict:
         envs = environments(minion["pillarenv"] or opts.get("pillarenv"), conf["pillarenv"])
-        return ask(redis, conf, minion["id"], envs, time.monotonic() + COMPARE_LIMIT_MS / 1000)["pillar"]
+        return ask(redis, {**conf, **how}, minion["id"], envs, time.monotonic() + COMPARE_LIMIT_MS / 1000)["pillar"]
+
+    def pillar_of(minion):
+        try:
+            return request(minion, event="master_compare_pillar_data")
+        except ColonnadeError as error:
+            # Mergers up to 0.5.0 refuse this event, and name the field that they can't read.
+            if error.code != "bad_request" or not re.match(r"request [\d-]+: .event: ", error.detail):
+                raise
+        return request(minion)
 
     return pillar_of
 
 
-def _find_strangers(estate, bridge, keep):
+def _find_strangers(estate, bridge, keep, may_be_stopped):
     """Warn about pillars that Colonnade already has for these minions, but the files do not."""
     names = set()
     for minion, wanted in counted("looked up", estate.pillars.items(), len(estate.pillars)):
         try:
             names.update(name for name in bridge(estate.minions[minion]) if name not in wanted)
         except ColonnadeError as error:
-            if error.code != "unknown_minion":
+            # The import places a minion that an earlier export has stopped.
+            if error.code != "unknown_minion" and not (may_be_stopped and error.code == "bad_request"):
                 yield f"Colonnade returned no pillar for {minion}, so the comparison will fail: {error}: {error.detail}"
                 return
     if strangers := [name for name in names if not matches_any(name, keep)]:

@@ -25,6 +25,8 @@ class Names:
     selected: dict[str, set[str]] = dataclasses.field(default_factory=dict)
     # The estate comes from a release that chose other collections, or that guessed their rules.
     is_outdated: bool = False
+    # The estate is new or restructured, or its earlier export had stops too.
+    has_stops: bool = False
     # The user lets the export drop collections that it would not make today.
     restructure: bool = False
     # The display name of each earlier collection, and its `Stored` pillars by name.

@@ -15,8 +15,23 @@ def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
     if "doubt" in top_proof:
         found = [("top.sls", top_proof["env"], "top", *top_proof["doubt"])]
     else:
-        found = [(_name_of(layer), *layer.file, *layer.doubt) for layer in layers if layer.doubt]
+        found = [("top.sls", top_proof["env"], "top", *top_proof["unproved"])] if "unproved" in top_proof else []
+        found += [(one.name, *one.file, *why) for one in layers if (why := one.doubt or one.unproved)]
     return [dict(zip(("file", "env", "sls", "line", "reason"), entry, strict=True)) for entry in found]
+
+
+def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
+    """The files whose members keep today's values when their grains change."""
+    if "doubt" in top_proof:
+        return ["top.sls"]
+    own = {one for one in layers if one.is_own and (one.proof["reads"] is None or one.grains - {"id"})}
+    return [one.name for one in layers if one.doubt or one in own]
+
+
+def advise_on_stops(master: str, is_partial: bool) -> str:
+    result = "gets nothing from that file" if is_partial else "gets an error instead of a pillar"
+    step = f"colonnade minion add {master} NEW --like EXISTING"
+    return f"A new host of a frozen file, or one that is described under stops, {result}. To place it, run {step}."
 
 
 def advise_on_new_hosts(unproved: list[dict], master: str, keeps_rules: bool) -> str:
@@ -37,7 +52,7 @@ def find_notices(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iter
     secrets = {pillar.name for pillar in pillars if pillar.reasons and pillar.scope[1] in kept}
     idle = (layer for layer in layers if not (layer.members or layer.doubt or layer.is_templated))
     unmatched = {text for layer in idle for _, text, _ in layer.targets if re.fullmatch(r"[\w.-]+", text)}
-    indexed = [_name_of(one) for one in layers if one.rule and not one.is_own and one.proof["prints_method"]]
+    indexed = [one.name for one in layers if one.rule and not one.is_own and one.proof["prints_method"]]
     indexed += ["top.sls"] * ("doubt" not in top_proof and top_proof["prints_method"])
     return {
         "the guarantee for new minions doesn't apply until restructure=True replaces the earlier rules of": kept,
@@ -62,10 +77,6 @@ def find_frozen(estate: Estate, plan: Plan, is_brief: bool) -> dict[str, Iterabl
             subject = label if is_brief else "the values that it provides"
             found.setdefault(f"{text}, so it will not notice changes to", set()).add(subject)
     return found
-
-
-def _name_of(layer: Layer) -> str:
-    return layer.proof["name"] if layer.proof["path"] else f"{layer.file[1].replace('.', '/')}.sls"
 
 
 def _written(names: Iterable[str]) -> list[str]:

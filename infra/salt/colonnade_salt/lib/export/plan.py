@@ -13,8 +13,10 @@ import re
 from ..outline import is_marker, write_key
 from . import rules
 from .carried import carry_over, is_same_shape, kept, selected
-from .collection import NOT_PROVED, Collection
+from .collection import LIFT, NOT_PROVED, Collection, stop_name
+from .combinations import Combination
 from .facts import filled, generalise, without_placeholders
+from .layers import Layer
 from .naming import MAX_ID, MAX_TITLE, Names
 from .numbering import find_numbers, number
 from .sharing import Share, with_base, with_default
@@ -29,6 +31,7 @@ from .values import (
     slug,
     text_of,
     with_removals,
+    without,
 )
 
 MERGE_OPTIONS = "colonnade_merge"
@@ -46,6 +49,8 @@ class Limits:
     unreferred: set[tuple] = dataclasses.field(default_factory=set)
     # The names for which a collection may hold only the keys that all its members get.
     without_exceptions: set[str] = dataclasses.field(default_factory=set)
+    # Pairs of a file and a path that a collection with a single member may not hold.
+    personal: set[tuple] = dataclasses.field(default_factory=set)
 
 
 class Plan:
@@ -110,6 +115,9 @@ class Plan:
             named = [one for one in of_files if one.lists(minion)]
             joined[:] = sorted((one for one in joined if not one.lists(minion)), key=lambda one: one.id) + named
 
+    def joined(self, minion: str) -> list[Collection]:
+        return self._joined[minion]
+
     def named(self, minion):
         """Return the ids of the collections that list the minion by name, in order."""
         return [one.id for one in self._joined[minion] if one.lists(minion)]
@@ -124,6 +132,8 @@ class Plan:
         return generalise(pairs, self.strategy == "deep_unique", may_refer)
 
     def _collections_of(self, layer, layer_id):
+        if layer.followed:
+            return [self._of_combination(layer, layer_id, one) for one in layer.followed.found]
         names, earlier = self._names, self._names.of_file(self.master, layer.label)
         planned = [] if layer.is_own else self._variants_of(layer, layer_id)
         if names.is_outdated and not earlier and not layer.rule:
@@ -143,6 +153,14 @@ class Plan:
                 self.kept_rules.add(one.id)
         return planned
 
+    def _of_combination(self, layer: Layer, layer_id: str, one: Combination) -> Collection:
+        """The collection holds all of the file's values, so that a host can also join it by name."""
+        labels, rule = [one.label] * bool(one.label), rules.for_master(self.master, layer.rule, *one.conditions)
+        pillars = {name: json.loads(text) for name, text in layer.members[one.members[0]].items()}
+        place = self._names.of_variant(layer_id, labels), _title(", ".join([layer.label, *labels]))
+        stops = {stop_name(layer.label): LIFT} if labels else {}
+        return Collection(*place, frozenset(one.members), rule, pillars, stops=stops)
+
     def _variants_of(self, layer, layer_id):
         """An unproved file has a collection even if its members share nothing, so that new minions are noticed."""
         variants, found = {"[]": ([], {})} if layer.doubt and layer.texts else {}, []
@@ -154,6 +172,8 @@ class Plan:
             labels = [label for label, _ in conditions]
             rule = rules.for_master(self.master, *filter(None, [layer.rule]), *(rule for _, rule in conditions))
             members = frozenset(self._estate.selected(rule, layer.members))
+            if len(members) == 1:
+                pillars = without(pillars, {path for file, path in self._limits.personal if file == layer.file})
             # A rule cannot test membership, so if the file lists its members by name, its variants must too.
             if layer.rule or members:
                 title = _title(", ".join([layer.label, *labels])) + NOT_PROVED * (not layer.rule)
@@ -196,6 +216,7 @@ class Plan:
                 continue
             for name, value in one.pillars.items():
                 into.pillars[name] = merge(into.pillars.get(name), value, self.strategy)
+            into.stops.update(one.stops)
             del self.collections[one.id]
             for minion in one.members:
                 self._joined[minion].remove(one)

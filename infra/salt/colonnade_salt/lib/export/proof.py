@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from .cases import DIGITS, find_cases, set_grain
 from .dimensions import ID, label_of_grain
 from .facts import filled, with_references
+from .failures import find_failures
 from .rules import grain_at
 from .unproved import TemplateFails, Unproved
 from .values import all_keys, leaves, text_of
@@ -50,6 +51,7 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
     - ``is_lenient``: a cell also covers minions for which the file fails, as a rule treats an empty list as missing.
     - ``prints_method``: Salt prints a dict method for some minions that the cells give nothing.
     - ``samples``: pairs of a name and a value with marks instead of references, in which to look for secrets.
+    - ``failures``: the conditions under which the file fails, and ``reads``: the paths of the grains that it uses.
     """
     uses = {}
     while True:
@@ -85,6 +87,8 @@ def prove(render: Callable, find_uses: Callable[[], dict], survey: dict, start: 
         "prints_method": prints_method,
         "is_lenient": any(some and some != cells[choices] for choices, some in working.items()),
         "samples": sorted(samples),
+        "failures": find_failures(dimensions, uses, cases, results),
+        "reads": list(uses),
     }
 
 

@@ -11,6 +11,7 @@ from .cases import MADE_UP_ID
 from .compiler import Compiler, Given, tagged
 from .proof import METHOD, prove
 from .reader import Reader, reading
+from .reads import GrainReader, find_reads
 from .unproved import TemplateFails, Unproved
 from .values import differing, merge_all, text_of
 
@@ -52,6 +53,7 @@ class Proving:
         except Unproved as fault:
             path = path if self._file else fault.path
             found["doubt"] = _located(fault, path, compiler)
+            found["reads"] = self._find_reads()
         if "doubt" in found and self._file and self._task["is_member"]:
             [real] = self._compilers(self._task["minion"]["id"])
             real.set_grains(self._task["minion"]["grains"], id=real.minion_id)
@@ -72,6 +74,15 @@ class Proving:
             return prove(self._render, self._reader.uses, self._order["survey"], self._task["minion"]["grains"])
         finally:
             reading.pop()
+
+    def _find_reads(self) -> list[tuple] | None:
+        if not self._task["samples"]:
+            return None
+        reader = GrainReader(self._order["survey"]["sent"])
+        reads = find_reads(reader, self._render, self._task["minion"]["grains"], self._task["samples"])
+        for path in reader.paths:
+            self._reader.enter(path)
+        return reads
 
     def _compilers(self, minion: str) -> list[Compiler]:
         found = [self._compiler_of({**self._task["minion"], "id": minion}, tree) for tree in self._trees]

@@ -3,10 +3,29 @@
 from collections.abc import Callable
 
 from ..api import ApiError
+from .collection import LIFT, stop_name
 from .facts import grains_used
 from .plan import MERGE_OPTIONS, Plan
-from .rules import operators_in, rule_to_store
+from .rules import LENGTH, operators_in, rule_to_store
 from .values import REMOVE, leaves
+
+
+def supports_stops(master: str, preview: Callable[[list[dict]], dict]) -> bool:
+    """An earlier pillar-api warns that a list has no length, and a later one refuses a stop while such a service runs."""
+    probe, field = f"{master}.00-probe", f"properties.probe.{LENGTH}"
+    lift = {"name": stop_name("probe"), "outline": LIFT, "hidden": True}
+    records = [
+        {"kind": "collection", "id": probe, "name": "Probe", "rule": {"field": field, "op": "exists"}},
+        {"kind": "pillar", "tgt_type": "collection", "collection_id": probe, **lift},
+        {"kind": "minion", "master": master, "id": "probe.invalid", "collections": []},
+        {"kind": "inventory", "master": master, "minion_id": "probe.invalid", "facts": {"properties": {"probe": [1]}}},
+    ]
+    try:
+        return field not in str(preview(records).get("warnings"))
+    except ApiError as error:
+        if error.status not in (400, 409, 422):
+            raise
+        return False
 
 
 def find_outdated(plan: Plan, stored_rules: dict[str, dict | None], preview: Callable[[list[dict]], dict]) -> list[str]:

@@ -62,6 +62,12 @@ def replaced(value, by_path, path):
     return by_path.get(path, value)
 
 
+def without(value: dict, paths: set[tuple], path: tuple = ()) -> dict:
+    """Return a copy of a mapping that lacks the keys at these paths."""
+    kept = ((key, item) for key, item in value.items() if (*path, key) not in paths)
+    return {key: without(item, paths, (*path, key)) if is_mapping(item) else item for key, item in kept}
+
+
 def keys_of(path):
     """The path without its list positions."""
     return tuple(step for step in path if isinstance(step, str))

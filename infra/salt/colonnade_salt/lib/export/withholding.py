@@ -22,20 +22,20 @@ def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable
     for pillar in pillars:
         by_collection.setdefault(pillar.scope, []).append(pillar)
     before = [(layer.doubt, layer.divisions is None) for layer in layers]
-    for layer in (one for one in layers if one.divisions is not None):
+    for layer in (one for one in layers if one.divisions is not None or one.followed):
         collections = plan.of_file.get(layer.file, ())
         found = [pillar for one in collections for pillar in by_collection.get(("collection", one.id), ())]
         found = [pillar for pillar in found if pillar.name in layer.texts]
         controlling = (value for one in collections for name, value in one.pillars.items() if _controls(layer, name))
         if any(pillar.secret_references() for pillar in found):
             layer.divisions = None
-            layer.distrust("builds a secret from the id or a grain")
+            layer.follow(estate, "builds a secret from the id or a grain")
         elif any(map(grains_used, controlling)):
             layer.divisions = None
-            layer.distrust("prints a grain in a pillar that controls Salt")
+            layer.follow(estate, "prints a grain in a pillar that controls Salt")
         elif layer.rule:
             doubt_secrets(layer, {pillar.name for pillar in found if pillar.reasons}, layers, top_proof)
-    doubt_crowding(layers, plan, estate)
+    doubt_crowding(layers, plan, estate, "followed" in top_proof)
     doubt_includes(layers)
     return before != [(layer.doubt, layer.divisions is None) for layer in layers]
 

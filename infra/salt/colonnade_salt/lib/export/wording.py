@@ -25,6 +25,8 @@ def for_terminal(report: dict) -> dict:
         "collections": f"{len(report['collections'])}, which --out=json lists",
         "not_proved": list(map(line, report["not_proved"])),
     }
+    if files := report.get("frozen"):
+        brief["frozen"] = f"these keep today's values even if grains change, so consider keep=: {', '.join(files)}"
     if paths := report.get("looks_random"):
         brief["looks_random"] = f"readable, but look random: name each in secrets= or plain=: {', '.join(paths)}"
     return {field: value for field, value in brief.items() if value}

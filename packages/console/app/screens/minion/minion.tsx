@@ -1,5 +1,6 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
+import { isStop } from '../../lib/values.ts';
 import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
@@ -103,12 +104,12 @@ function Broken({ rows }: { rows: readonly KeyRow[] }) {
   const broken = rows.flatMap(({ name, shown }) =>
     shown?.hidden
       ? []
-      : (shown?.fields ?? []).filter(({ fault }) => fault !== undefined).map(({ path }) => ({ name, path })),
+      : (shown?.fields ?? []).filter(({ fault }) => fault !== undefined).map(({ path, marker }) => ({ name, path, marker })),
   );
   if (broken.length === 0) return null;
   return (
     <p class="alarm" role="alert">
-      <b>With these values, the minion gets no pillar.</b> Broken:{' '}
+      <b>With these values, the minion gets no pillar.</b> {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
       {broken.slice(0, BROKEN_SHOWN).map(({ name, path }) => (
         <>
           <a class="mono" href={linkTo(address.value.path, { ...address.value.query, key: name })}>

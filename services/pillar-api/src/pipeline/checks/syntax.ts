@@ -4,6 +4,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   conditionsOf,
   defaultStrategyIn,
+  isStopName,
   MERGE_OPTIONS,
   readOutline,
   usesNewerOperators,
@@ -36,11 +37,18 @@ export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): CheckParts['c
     trustedUntilMs.set(ability, performance.now() + TRUSTED_MS);
   }
   return async (records) => {
+    if (!isTrusted('stops')) await demand('stops', records.map(stopIn).find(Boolean));
+    if (isTrusted('stops')) return;
     if (!isTrusted('matching')) await demand('matching', records.map(matchingSyntaxIn).find(Boolean));
     // A service that has the later ability has the earlier one too.
     if (!isTrusted('matching') && !isTrusted('markers'))
       await demand('markers', records.map(markerSyntaxIn).find(Boolean));
   };
+}
+
+function stopIn(record: RecordChange): string | undefined {
+  const isNew = record.kind === 'pillar' && !record.before && isStopName(record.after?.name ?? '');
+  return isNew ? 'the stops of an export' : undefined;
 }
 
 function matchingSyntaxIn(record: RecordChange): string | undefined {

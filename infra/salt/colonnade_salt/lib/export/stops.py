@@ -1,0 +1,145 @@
+"""
+Makes a pillar fail where the export doesn't know what Salt would give.
+
+A stop is a pillar that refers to a name that doesn't exist, so every release fails on it. The reference holds the
+message. A hidden pillar with the same name lifts the stop.
+"""
+
+import re
+from collections.abc import Iterable, Iterator
+
+from . import rules
+from .collection import LIFT, NOT_PROVED, STOP, Collection, stop_name
+from .combinations import Combinations
+from .crowding import ROOM
+from .estate import Estate
+from .layers import Layer
+from .naming import Names
+from .plan import Plan
+from .values import slug
+
+# Colonnade recognizes an export that has stops by this empty collection, whose name remembers ``partial``.
+MARKER, TITLES = "00-stops", {False: "Stops", True: "Stops (off)"}
+_TOP = "top.sls"
+
+
+def stop_of(message: str, unless: str = "") -> dict:
+    """``unless`` is a written path. The stop ends when the minion has a value of its own there."""
+    return {"!ref": ":".join(filter(None, [STOP, re.sub(r"[\\:'}]", r"\\\g<0>", message), unless]))}
+
+
+class Stops:
+    """Adds the stops to a finished plan. ``lines`` describes them for the preview."""
+
+    def __init__(self, plan: Plan, estate: Estate, names: Names) -> None:
+        self._plan, self._estate, self._names = plan, estate, names
+        self._by_rule: dict[str, Collection] = {}
+        self._like = f"Run colonnade minion add {plan.master} MINION --like OTHER"
+        self.lines: list[str] = []
+
+    def add(self, layers: list[Layer], top_proof: dict) -> None:
+        if "doubt" in top_proof:
+            self._stop_unplaced(_TOP, "top", None, [self._placed()])
+        elif "followed" in top_proof:
+            self._follow_top(top_proof["followed"])
+        else:
+            self._stop_failures(_TOP, "top", None, top_proof["failures"])
+        for layer in () if "doubt" in top_proof else layers:
+            if layer.doubt:
+                lifting = [] if layer.is_own else [self.base_of(layer)]
+                lifting += [] if layer.target else [self._placed()]
+                self._stop_unplaced(layer.name, layer.label, layer.target, lifting, layer.grains)
+            elif layer.followed:
+                self._stop_others(layer.name, layer.label, layer.target, layer.followed)
+            elif layer.target and "doubt" not in layer.proof:
+                self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"])
+        self._spare_crowded()
+
+    def base_of(self, layer: Layer) -> Collection:
+        """Return the collection that lists all members of a frozen file."""
+        wanted = f"{self._plan.master}.sls.{slug(layer.label, '.', 48)}"
+        found = self._plan.of_file[layer.file]
+        if not (base := next((one for one in found if re.fullmatch(rf"{re.escape(wanted)}(-\d+)?", one.id)), None)):
+            found.append(base := self._plan.add(wanted, layer.label, layer.members))
+            base.name += NOT_PROVED
+        return base
+
+    def records(self, is_partial: bool) -> Iterator[dict]:
+        """With ``is_partial`` the stops are hidden, so they fail nothing, but ``health`` still names their minions."""
+        master = self._plan.master
+        yield {"kind": "collection", "id": f"{master}.{MARKER}", "name": TITLES[is_partial], "rule": None}
+        for one in self._plan.collections.values():
+            for name, outline in one.stops.items():
+                content = {"name": name, "outline": outline, "hidden": is_partial or outline is LIFT}
+                yield {"kind": "pillar", "tgt_type": "collection", "collection_id": one.id, **content}
+        # Salt has just rendered today's minions, so no stop applies to them.
+        for minion in self._plan.own:
+            stops = [pair for one in self._plan.joined(minion) for pair in one.stops.items()]
+            for name in sorted({name for name, _ in stops} - {name for name, outline in stops if outline is LIFT}):
+                content = {"name": name, "outline": LIFT, "hidden": True}
+                yield {"kind": "pillar", "tgt_type": "minion", "master": master, "minion_id": minion, **content}
+
+    def _placed(self) -> Collection:
+        """Return the collection of the minions that are known to have all their files. It keeps a user's rule."""
+        wanted = f"{self._plan.master}.sls.top"
+        if wanted not in self._plan.collections:
+            rule = self._names.rules[wanted] if self._names.must_keep(wanted) else None
+            one = self._plan.add(wanted, f"top{NOT_PROVED}", self._plan.own, rule)
+            one.listed = one.members
+        return self._plan.collections[wanted]
+
+    def _collection(self, label: str, *parts: dict | None) -> Collection:
+        """Stops with the same rule share a collection. Its id sorts early, so that the files' collections win."""
+        rule = rules.rule_to_store(rules.for_master(self._plan.master, *filter(None, parts)), None)
+        if (key := repr(rule)) not in self._by_rule:
+            wanted = f"{self._plan.master}.00-stop.{slug(label, '.', 48)}"
+            self._by_rule[key] = self._plan.add(wanted, f"Stop for {label}", self._estate.selected(rule), rule)
+        return self._by_rule[key]
+
+    def _stop_unplaced(
+        self, file: str, label: str, target: dict | None, lifting: list[Collection], grains: Iterable[str] = ()
+    ) -> None:
+        reads = f" reads {_grains(grains)} and" if grains else ""
+        why = f"{file}{reads} is not proved, and nobody has placed this minion"
+        step = f"{self._like}, or give {lifting[-1].id} a membership rule"
+        self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
+        for one in lifting:
+            one.stops[stop_name(label)] = LIFT
+
+    def _follow_top(self, followed: Combinations) -> None:
+        for one in followed.found if followed.grains else ():
+            wanted = self._names.of_variant(f"{self._plan.master}.sls.top", [one.label])
+            rule = rules.for_master(self._plan.master, *one.conditions)
+            self._plan.add(wanted, f"top, {one.label}", one.members, rule).stops[stop_name("top")] = LIFT
+        self._stop_others(_TOP, "top", None, followed)
+
+    def _stop_others(self, file: str, label: str, target: dict | None, followed: Combinations) -> None:
+        if followed.grains:
+            why = f"{file} reads {_grains(followed.grains)}, and no exported minion had the same values"
+            step = f"{self._like}, extend the rule of a collection of that file, or export again"
+            self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
+            self.lines.append(f"{file}: new values of {', '.join(followed.grains)}")
+
+    def _stop_failures(self, file: str, label: str, target: dict | None, failures: list[list[dict]]) -> None:
+        read = set()
+        for conditions in failures:
+            grains = rules.grains_in(rules.for_master("", *conditions)) or {"id"}
+            one = self._collection(f"{label}.fails", target, *conditions)
+            why = f"{file} fails in Salt for this minion, because of {_grains(grains)}"
+            step = f"Correct the grain, or set the missing values and exclude the minion from the rule of {one.id}"
+            one.stops[f"{stop_name(label)}/fails"] = stop_of(f"{why}. {step}")
+            read |= grains
+        self.lines += [f"{file}: fails in Salt for some values of {', '.join(sorted(read))}"] * bool(read)
+
+    def _spare_crowded(self) -> None:
+        """A stop that is lifted by name must not push a minion's other collections past the limit."""
+        crowded = [minion for minion in self._plan.own if len(self._plan.joined(minion)) > ROOM]
+        lifted = {m: {name for one in self._plan.joined(m) if one.lists(m) for name in one.stops} for m in crowded}
+        for one in self._by_rule.values():
+            if spared := [minion for minion in crowded if minion in one.members and one.stops.keys() <= lifted[minion]]:
+                one.rule = rules.joined("all", [one.rule, {"not": rules.one_of("minion_id", spared)}])
+
+
+def _grains(names: Iterable[str]) -> str:
+    names = sorted(names)
+    return f"the grain{'s' * (len(names) > 1)} {', '.join(names)}"

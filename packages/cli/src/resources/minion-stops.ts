@@ -1,0 +1,76 @@
+// The part of `minion add --like` that deals with the stops of an export.
+import type { Api } from '@colonnade/api-client';
+import { isStopName, STOP } from '@colonnade/contracts';
+import { type Model, readGrants } from './minion-model.ts';
+
+type Minion = { id: string; rule_collections?: string[] | undefined; last_request_at?: string | undefined };
+
+/**
+ * Finds the collections that the model has by a rule on its grains, and that a stopped minion must join by name. The
+ * warnings describe the stops that remain.
+ * @param named the minion's explicit memberships, including the copied ones
+ */
+export async function liftStops(api: Api, model: Model, minion: Minion, named: string[]) {
+  const found = { collections: [] as string[], warnings: [] as string[] };
+  if (!model.hasStops) return found;
+  const stops = await readStops(api, model, minion, named);
+  const params = { master: model.master, id: minion.id };
+  // Grains that haven't arrived yet may match a rule.
+  const isKnown = async () =>
+    minion.last_request_at !== undefined ||
+    (await api.tryCall('GET /masters/:master/minions/:id/inventory', { params })) !== undefined;
+  const mayCopy = stops.length > 0 && (await isKnown());
+  for (const { name, reasons } of stops) {
+    const needed = await findLifting(api, model, minion, name);
+    if (needed.length === 0) found.warnings.push(...reasons.map((reason) => `${minion.id}: ${reason}`));
+    if (needed.length === 0 || !mayCopy) continue;
+    if (await mayBePersonal(api, model, needed)) {
+      const step = `If it is shared, add ${needed.map((id) => `--collection ${id}`).join(' ')}`;
+      found.warnings.push(`${minion.id} is not placed, because it would get a secret that only ${model.id} has. ${step}`);
+    } else found.collections.push(...needed);
+  }
+  found.collections = model.byRule.filter((id) => found.collections.includes(id));
+  if (found.collections.length > 0)
+    found.warnings.push(`${minion.id} stays in these collections even if its grains change: ${found.collections.join(', ')}`);
+  return found;
+}
+
+async function readStops(api: Api, { master }: Model, { id }: Minion, collections: string[]) {
+  const body = { master, minion_id: id, collections, with_rules: true };
+  const { keys } = await api.call('POST /explain/preview', { body });
+  return keys
+    .map(({ name, fields = [] }) => ({ name, reasons: fields.flatMap(({ fault }) => fault ?? []) }))
+    .filter(({ name, reasons }) => isStopName(name) && reasons.length > 0);
+}
+
+/** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
+async function findLifting(api: Api, model: Model, minion: Minion, stop: string): Promise<string[]> {
+  const ofFiles = model.byRule.filter((id) => id.startsWith(`${model.master}.sls.`));
+  const { pillars } = await readGrants(api, ofFiles);
+  const lifting = pillars.filter(({ name, outline }) => name === stop && outline === true).map(({ tgt_id }) => tgt_id);
+  if (stop !== `${STOP}/top` || lifting.length === 0) return lifting;
+  const present = new Set(minion.rule_collections?.map(fileOf));
+  return ofFiles.filter((id) => !present.has(fileOf(id)));
+}
+
+/** A grain such as a serial number gives each minion a collection to itself, so its secrets are not shared ones. */
+async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]): Promise<boolean> {
+  const isAnyShared = async (some: readonly string[]) => {
+    for (const collection of some)
+      if ((await api.call('GET /minions', { query: { master, collection, limit: 2 } })).items.length > 1) return true;
+    return false;
+  };
+  for (const id of ids) {
+    const { secrets, pillars } = await readGrants(api, [id]);
+    if (secrets.length === 0) continue;
+    const followsGrains = pillars.some(({ name }) => isStopName(name));
+    const all = followsGrains ? (await api.readAll('GET /collections', {})).map((one) => one.id) : [];
+    if (!(await isAnyShared([id, ...all.filter((one) => fileOf(one) === fileOf(id))]))) return true;
+  }
+  return false;
+}
+
+/** The collections of one file share its number, as in `MASTER.sls.02-app.stage-dev`. */
+function fileOf(collection: string): string {
+  return /^.*?\.sls\.\d+-/u.exec(collection)?.[0] ?? collection;
+}

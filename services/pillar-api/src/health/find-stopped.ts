@@ -1,0 +1,98 @@
+// Finds the minions that a stop of an export applies to, whether or not they have asked for a pillar yet.
+import { collectionEnv, isStopName, MERGE_OPTIONS, minionEnv, parseEnv } from '@colonnade/contracts';
+import {
+  type ChangeKey,
+  type Clock,
+  type EstateStore,
+  type EstateView,
+  type PillarRecord,
+  splitMinionKey,
+} from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  BASE_ENV,
+  createCollectionTree,
+  describeStop,
+  isHidden,
+  layeredKeys,
+  mergeScopes,
+  resolveScopes,
+  stopApplies,
+  stopsIn,
+} from '@colonnade/merge';
+import { shareRun } from '@colonnade/service-kit';
+import { inPieces } from '../effects/pieces.ts';
+import { oncePerList } from '../estate/collection-index.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
+import { keyOf } from '../minions/reach.ts';
+import { findMastersWithStops } from '../minions/unplaced.ts';
+
+/** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
+export type Stopped = { minion: string; reason: string; isPartial: boolean };
+type Basis = Awaited<ReturnType<typeof readBasis>>;
+
+
+/** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
+export function watchStopped({ store }: { store: EstateStore }): () => Promise<Stopped[]> {
+  let last: { clock: Clock; basis: Basis; stopped: Stopped[] } | undefined;
+  return shareRun(async () => {
+    if (findMastersWithStops(await store.listCollections()).length === 0) return [];
+    const { clock, changed } = await readChanges(store, last?.clock);
+    await using view = await store.openView();
+    const keys = changed === 'all' ? undefined : changed.map(minionOf);
+    const basis = last && keys?.includes(undefined) === false ? last.basis : await readBasis(view);
+    const known = keys && last?.basis.version === basis.version ? last.stopped : undefined;
+    const again = new Set(basis.isEmpty ? [] : known ? keys : await view.pickMinionKeys({}));
+    const stopped = known?.filter(({ minion }) => !again.has(minion)) ?? [];
+    for await (const piece of inPieces([...again].filter((key) => key !== undefined)))
+      stopped.push(...(await findStopped(view, basis, piece)));
+    last = { clock, basis, stopped };
+    return stopped;
+  });
+}
+
+/** Returns undefined for a change that may concern more than one minion. */
+function minionOf(key: ChangeKey): string | undefined {
+  const rest = key.slice(key.indexOf(':') + 1);
+  if (/^(?:minion|inventory):/u.test(key)) return keyOf(splitMinionKey(rest));
+  const env = key.startsWith('scope:') ? parseEnv(rest) : undefined;
+  return env?.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : undefined;
+}
+
+/** Reads the shared pillars that set or lift a stop. */
+async function readBasis(view: EstateView) {
+  const collections = await view.listCollections();
+  const scopes = [BASE_ENV, ...collections.map(({ id, owner }) => collectionEnv(id, owner))];
+  const pick = async (which: { name: string[] } | { isSecret: true }) =>
+    (await Array.fromAsync(inPieces(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...which }))).flat();
+  const stops = (await pick({ isSecret: true })).filter(({ name }) => isStopName(name));
+  const required = stops.flatMap(stopsIn).flatMap(({ keys }) => keys[1] ?? []);
+  const names = [...new Set([MERGE_OPTIONS, ...stops.map(({ name }) => name), ...required])];
+  const pillars = await pick({ name: names });
+  const parents = collections.flatMap(({ id, parentId }) => (parentId ? [id, parentId] : []));
+  const version = JSON.stringify([parents, pillars.map(({ pid, tick }) => [pid, tick])]);
+  return { isEmpty: stops.length === 0, names, version, shared: byScope(pillars) };
+}
+
+const treeOf = oncePerList((all) => createCollectionTree(all));
+
+async function findStopped(view: EstateView, { names, shared }: Basis, keys: readonly string[]): Promise<Stopped[]> {
+  const minions = [...(await view.pickMinions(keys)).values()].filter((one) => one !== undefined);
+  const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
+  const own = byScope(await view.pickPillars({ pillarenv, name: names }));
+  const tree = treeOf(await view.listCollections());
+  return minions.flatMap((minion) => {
+    const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
+    const all = layeredKeys(mergeScopes(scopes, (scope) => shared.get(scope) ?? own.get(scope) ?? []));
+    return all.flatMap((key) =>
+      (isStopName(key.name) && key.layers.every((one) => stopsIn(one).length > 0) ? key.layers.slice(-1) : [])
+        .flatMap(stopsIn)
+        .filter((stop) => stopApplies(stop, (name) => all.find((one) => one.name === name)))
+        .map((stop) => ({ minion: keyOf(minion), reason: describeStop(stop), isPartial: isHidden(key) })),
+    );
+  });
+}
+
+function byScope(pillars: readonly PillarRecord[]): Map<string, PillarRecord[]> {
+  return Map.groupBy(pillars, ({ pillarenv }) => pillarenv);
+}

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { bundledCli } from '../../packages/cli/test/support.ts';
+import { ensureVenv, readRequirements } from '../support/python.ts';
+import { copyLibrary } from '../support/salt.ts';
+import { stackForTests } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+
+const here = import.meta.dirname;
+
+/**
+ * Runs a file of `trees/` against a real stack.
+ * @param trees the number of trees in the file, because each needs its own master
+ * @param releases the folders of earlier releases, by version
+ */
+export async function runTrees(file: string, trees: number, releases: Record<string, string | null>): Promise<void> {
+  await using world = await stackForTests();
+  await using folder = await tempDir('trees');
+  await using cli = await bundledCli();
+  const { api, redis, secrets } = world.stack;
+  const masters = [];
+  for (let number = 0; number < trees; number++) {
+    const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
+    masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
+  }
+  await copyLibrary(folder.path);
+  const python = await ensureVenv(
+    'salt-3008',
+    await readRequirements(path.join(here, 'requirements-3008.txt')),
+  );
+  const running = promisify(execFile)(python, [path.join(here, 'trees', file)], {
+    env: {
+      ...process.env,
+      PYTHONPATH: [folder.path, path.join(here, '../../infra/salt')].join(path.delimiter),
+      PYTHONDONTWRITEBYTECODE: '1',
+      PYTHONWARNINGS: 'ignore',
+    },
+  });
+  const settings = {
+    masters,
+    releases,
+    cli: cli.argv([]),
+    folder: folder.path,
+    token_file: secrets.adminTokenFile,
+  };
+  running.child.stdin?.end(JSON.stringify(settings));
+  await running.catch(({ stderr }) => assert.fail(stderr));
+}

@@ -1,0 +1,223 @@
+"""After an export, a host gets Salt's pillar or an error. ``move-stops.long.test.ts`` sends the settings."""
+
+import json
+import logging
+import re
+import sys
+import time
+import unittest
+
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.pillar import pillar_of
+from master import Master, with_names
+
+SETTINGS = json.load(sys.stdin)
+PROD, DEV, QA = ({"os": "Debian", "stage": stage} for stage in ("prod", "dev", "qa"))
+STAGES = {
+    "top.sls": "base: {'*': [a], 'web*': [app]}",
+    "a.sls": "app: {debug: true}",
+    "app.sls": """
+{% if grains.stage[:4] == 'prod' %}
+app: {debug: false, db: prod.test, password: Pr81kQp0Lm3nVb7T}
+{% else %}
+app: {db: dev.test, password: De81kQp0Lm3nVb7T}
+{% endif %}
+""",
+}
+WEB = {"web1": PROD, "web2": PROD, "web3": DEV}
+VPN = {
+    "top.sls": "base: {'*': [a], 'vpn*': [wg]}",
+    "a.sls": "motd: hello",
+    "wg.sls": "{% import_text 'keys/' ~ grains.id ~ '.txt' as k %}wg: {port: 51820, private_key: {{ k }} }",
+    "keys/vpn1.txt": "Key1kQp0Lm3nVb7T",
+}
+
+
+def master_of(files, minions, **config):
+    return Master(SETTINGS, files, minions, sent=["stage", "serial", "net"], **config)
+
+
+def like(master, minion, model):
+    return master.run("minion", "add", master.id, minion, "--like", model)
+
+
+def named_in_health(master):
+    return set(re.findall(rf"\b{master.id}/(\w+)", str(master.call("GET", "/health").get("warnings"))))
+
+
+class Stops(unittest.TestCase):
+    maxDiff = None
+
+    def moved(self, master, **arguments):
+        report = master.export(replace_secrets=True, **arguments)
+        self.assertRegex(report["summary"], "^Imported. (All|The minion)", report)
+        return report
+
+    def assert_stopped(self, pattern, ask, *arguments):
+        with self.assertRaises(ColonnadeError) as caught:
+            ask(*arguments)
+        self.assertRegex(caught.exception.detail, f": 'the export stopped this pillar: {pattern}")
+
+    def assert_as_salt(self, ask, minion, grains):
+        self.assertEqual(ask(minion, grains), ask.__self__.from_files(minion, grains))
+
+    def test_a_pillar_fails_where_the_template_would(self):
+        files = {
+            "top.sls": "base: {'*': [a], 'web*': [b, c]}",
+            "a.sls": "fw: {ssh_from: 0.0.0.0/0}",
+            "b.sls": "fw: {ssh_from: {{ {'prod': '10.1.0.0/16', 'dev': '10.2.0.0/16'}[grains.stage] }} }",
+            "c.sls": "balances: {{ 'lb' in grains.roles }}",
+        }
+        master = master_of(files, {"web1": {**PROD, "roles": []}})
+        report = self.moved(master)
+        self.assert_stopped("b.sls fails in Salt .* grain stage. Correct", master.add, "web2", {**QA, "roles": []})
+        self.assert_stopped("b.sls", master.add, "web3", {"roles": []})
+        self.assert_stopped("c.sls .* grain roles", master.add, "web4", PROD)
+        self.assert_as_salt(master.add, "db1", QA)
+        self.assertEqual(report["stops"][0], "b.sls: fails in Salt for some values of stage")
+        self.assertEqual(named_in_health(master), {"web2", "web3", "web4"})
+        self.assertNotIn("References", str(master.call("GET", "/health")["problems"]))
+        explained = master.run("explain", "web2", "--master", master.id)
+        self.assertRegex(explained, r"\(stopped\) .*b.sls fails in Salt")
+        self.assertNotIn("broken", explained)
+        self.assert_as_salt(master.change, "web2", {**DEV, "roles": []})
+        self.assertEqual(named_in_health(master), {"web3", "web4"})
+
+        # A plan that adds a stopped host breaks no reference.
+        folder = master.folder / "estate"
+        master.run("pull", str(folder))
+        master.call("DELETE", f"/masters/{master.id}/minions/web3", headers={"If-Match": "*"})
+        for stop in folder.rglob("*"):
+            if stop.is_file() and "eq" in (text := stop.read_text()) and f"{master.id}.00-stop.b" in str(stop):
+                stop.write_text(text.replace("web*", "d*"))
+        self.assertRegex(master.run("plan", str(folder)), "the export stopped")
+
+        master.write({"b.sls": "fw: {ssh_from: none}", "c.sls": "balances: false"})
+        self.moved(master)
+        self.assert_as_salt(master.change, "web4", QA)
+
+    def test_an_unproved_file_follows_the_grains_that_it_reads(self):
+        master = master_of(STAGES, WEB)
+        report = self.moved(master)
+        self.assert_as_salt(master.change, "web2", DEV)
+        self.assert_as_salt(master.change, "web2", PROD)
+        self.assertEqual((report["stops"], report.get("frozen")), (["app.sls: new values of stage"], None))
+        self.assert_stopped("app.sls reads the grain stage.*--like", master.add, "web4", QA)
+        self.assertRegex(like(master, "web4", "web3"), "grant these secrets: app:password")
+        self.assert_as_salt(master.change, "web4", QA)
+        # Its grains are not known yet, so it must not be tied to production.
+        like(master, "web5", "web1")
+        self.assert_as_salt(master.change, "web5", DEV)
+        before = master.state()
+        self.moved(master)
+        self.assertEqual(master.state(), before)
+
+    def test_a_top_file_follows_a_list_and_a_table_follows_the_os(self):
+        files = {
+            "top.sls": "base: {'*': [pkg, {% for role in grains.get('roles', []) %}role.{{ role }}, {% endfor %}]}",
+            "map.jinja": "{% set map = salt['grains.filter_by']({'Debian': 'apache2', 'RedHat': 'httpd'}) %}",
+            "pkg.sls": "{% from 'map.jinja' import map %}pkg: {{ map }}",
+            "role/web.sls": "all: {{ grains.roles | join('+') }}",
+            "role/db.sls": "db: {{ salt['grains.get']('net:zone', 'none') | title }}",
+        }
+        debian = {"os_family": "Debian", "roles": ["web", "db"], "net": {"zone": "a", "ip": 1}}
+        master = master_of(files, {"a1": debian, "b1": {"os_family": "RedHat"}})
+        self.moved(master)
+        self.assert_as_salt(master.add, "a2", {**debian, "os_family": "RedHat", "net": {"zone": "a", "ip": 2}})
+        self.assert_as_salt(master.change, "a1", {"os_family": "Debian"})
+        for roles in (["db", "web"], ["web", "db", "mail"], []):
+            self.assert_stopped(".* reads the grain roles", master.change, "b1", {**debian, "roles": roles})
+        like(master, "b1", "a2")
+        self.assertEqual(master.pillar_of("b1"), master.from_files("b1", debian))
+
+    def test_a_host_never_gets_the_own_secret_of_another(self):
+        master = master_of(VPN, {"vpn1": PROD})
+        report = self.moved(master)
+        printed = like(master, "vpn2", "vpn1")
+        self.assert_stopped("wg.sls gives each minion a secret .*: wg:private_key", master.pillar_of, "vpn2")
+        self.assertIn("wg:private_key", printed)
+        self.assertEqual((report["frozen"], named_in_health(master)), (["wg.sls"], {"vpn2"}))
+        own = {"tgt_type": "minion", "master": master.id, "minion_id": "vpn2", "name": "wg"}
+        master.call("POST", "/pillars", {**own, "outline": {"private_key": {"!secret": "of-vpn2"}}})
+        self.assertEqual(master.pillar_of("vpn2"), {"motd": "hello", "wg": {"port": 51820, "private_key": "of-vpn2"}})
+        self.assertEqual(named_in_health(master), set())
+
+    def test_a_secret_for_a_serial_number_is_not_copied(self):
+        files = {"top.sls": "base: {'*': [disk]}", "disk.sls": "disk: {password: Lk81kQp0Lm3n{{ grains.serial }} }"}
+        master = master_of(files, {"db1": {"serial": "a"}, "db2": {"serial": "b"}})
+        self.moved(master)
+        self.assert_stopped("disk.sls reads the grain serial", master.add, "db3", {"serial": "c"})
+        self.assertIn("a secret that only db1 has", like(master, "db3", "db1"))
+        self.assert_stopped("disk.sls", master.pillar_of, "db3")
+
+    def test_a_frozen_file_stops_exactly_the_hosts_that_nobody_has_placed(self):
+        files = {**STAGES, "app.sls": "app: {size: {{ opts.id | length }}, password: Pr81kQp0Lm3nVb7T}"}
+        master = master_of(files, {"web1": PROD, "web2": PROD}, pillar_source_merging_strategy="overwrite")
+        self.moved(master)
+        new = {f"web{letter}" for letter in "abcdefghijkl"}
+        for minion in new:
+            self.assert_stopped("app.sls is not proved.*--like.*membership rule", master.add, minion, PROD)
+        self.assert_as_salt(master.add, "db1", PROD)
+        self.assertEqual(named_in_health(master), new)
+        self.assertRegex(like(master, "weba", "web1"), "grant these secrets: app:password")
+        rule = {"field": "minion_id", "op": "eq", "value": "webb"}
+        master.call("PUT", f"/collections/{master.id}.sls.app/rule", rule, headers={"If-Match": "*"})
+        self.assertEqual(named_in_health(master), new - {"weba", "webb"})
+        for partial in (True, None):
+            self.moved(master, partial=partial)
+            self.assertEqual(master.pillar_of("webc"), {"app": {"debug": True}})
+        self.assertEqual(named_in_health(master), new - {"weba", "webb"})
+        self.moved(master, partial=False)
+        self.assert_stopped("app.sls", master.pillar_of, "webc")
+        for minion in ("weba", "webb"):
+            self.assert_as_salt(master.change, minion, PROD)
+
+    def test_a_target_without_a_rule_stops_every_new_host(self):
+        files = {"top.sls": "base: {'*': [a], 'S@192.0.2.0/24': [b]}", "a.sls": "a: 1", "b.sls": "b: 1"}
+        master = master_of(files, {"in1": {"ipv4": ["192.0.2.1"]}, "out1": {"ipv4": []}})
+        self.moved(master)
+        self.assert_stopped("b.sls", master.add, "out2", {})
+        like(master, "out2", "out1")
+        self.assertEqual(master.pillar_of("out2"), {"a": 1})
+
+    def test_a_host_keeps_its_own_file_and_no_placeholder_when_its_grains_change(self):
+        files = {
+            "top.sls": "base: {web1: [first], '*': [a], web2: [last]}",
+            "first.sls": "app: {own: 1, size: 0}",
+            "a.sls": "app: {% if grains.stage == 'prod' %}{tls: 1, size: 1, log: 1}{% else %}{log: 2}{% endif %}",
+            "last.sls": "app: {log: 1}",
+        }
+        master = master_of(files, {"web1": PROD, "web2": PROD})
+        report = self.moved(master)
+        self.assert_as_salt(master.change, "web2", DEV)
+        self.assert_as_salt(master.change, "web1", DEV)
+        self.assertNotIn("frozen", report)
+
+    def test_an_estate_of_release_0_5_changes_only_when_it_is_restructured(self):
+        files = {**VPN, **STAGES, "top.sls": "base: {'*': [a], 'web*': [app], 'vpn*': [wg]}"}
+        master = master_of(files, {**WEB, "vpn1": PROD})
+        master.export_with_release("0.5")
+        before = master.state()
+        self.moved(master)
+        self.assertEqual(master.state(), before)
+        self.assertRegex(like(master, "vpn2", "vpn1"), "may belong to vpn1 alone.*: wg:private_key")
+        self.moved(master, restructure=True)
+        self.assert_stopped("wg.sls gives each minion a secret", master.pillar_of, "vpn2")
+        self.assert_as_salt(master.change, "web1", DEV)
+        self.assert_as_salt(master.change, "web3", PROD)
+
+    def test_the_comparison_leaves_the_states_of_minions_alone(self):
+        master = master_of({"top.sls": "base: {'*': [a]}", "a.sls": "a: 1"}, {"web1": PROD, "web2": PROD})
+        self.moved(master)
+        opts = {"cachedir": master.opts["cachedir"], "grains": with_names("web3", PROD)}
+        pillar_of(opts, "web3", (), {**master.opts["colonnade"], "budget_ms": 10_000})
+        # Outcomes are stored in order, so the comparison's would be there by the time that this one is.
+        deadline = time.monotonic() + 120
+        while "last_request_at" not in master.minions()[-1]:
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.2)
+        self.assertEqual([(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2)
+
+
+logging.disable(logging.CRITICAL)
+unittest.main()
