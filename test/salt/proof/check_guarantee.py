@@ -69,7 +69,7 @@ class Master:
             # A stop or a reference to a missing grain fails the merge. Any other error is a fault of the test's servers.
             if error.code != "bad_request":
                 raise
-            return {"_errors": [str(error)]}
+            return {"_errors": [error.detail]}
         return {name: value for name, value in pillar.items() if name != "colonnade"}
 
     def past_stops(self, grains: dict) -> tuple[dict, set[str]]:

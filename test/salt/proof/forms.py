@@ -60,6 +60,9 @@ IDIOMS = (
     "$key: {{ @domain }}\n${key}2: www.{{ @domain }}",
 )
 
+# Entries of a host's file. Some repeat a value that the host may get from another file today.
+OF_HOSTS = ("app: {a: ber}", "app: {a: own, l: [all]}", "listed: [ams]", "motd: own")
+
 # A top file's name for a host's file, and the same in Python.
 HOST_FILES = (
     ("grains.id", lambda minion: minion),

@@ -14,6 +14,7 @@ from unittest import mock
 import colonnade_salt
 import psutil
 import salt.output
+from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import move
 from colonnade_salt.lib.fleet import send_inventories
 from master import Master
@@ -193,6 +194,28 @@ base:
         master.write({"top.sls": "base: {'*': [common], '{{ grains.area }}*': [areas.south]}"})
         reason = "1: prints a grain or the id outside the name of an SLS"
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})
+
+    def test_the_files_of_hosts_keep_their_place_when_grains_change(self):
+        files = {
+            "top.sls": "base: {'*': [ntp, 'hosts.{{ grains.id }}'], 'G@area:south': [south]}",
+            "ntp.sls": "ntp: {{ grains.area }}",
+            "hosts/web1.sls": "ntp: north",
+            "hosts/web2.sls": "proxy: own",
+            "south.sls": "proxy: south",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {})
+        for minion in ("web1", "web2"):
+            self.assertEqual(master.change(minion, SOUTH), master.from_files(minion, SOUTH))
+        with self.assertRaises(ColonnadeError) as caught:
+            master.add("web3", NORTH)
+        self.assertIn("top.sls fails in Salt", caught.exception.detail)
+
+    def test_a_file_may_include_another_again_if_it_replaces_what_was_changed_since(self):
+        files = {"top.sls": "base: {'*': [limits], 'web*': [web], '*1': [first, second]}", "limits.sls": "limit: 1"}
+        files.update({"web.sls": "limit: 2", "first.sls": "include: [limits]\nlimit: 3"})
+        master = Master(SETTINGS, {**files, "second.sls": "include: [limits]"}, {"db1": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {"second.sls": "1: includes limits a second time"})
 
     def test_no_new_minion_matches_more_collections_than_it_can_have(self):
         top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}

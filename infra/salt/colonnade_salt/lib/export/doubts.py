@@ -13,6 +13,7 @@ from ..outline import write_key
 from .estate import Estate
 from .facts import is_reference
 from .layers import Layer
+from .rules import grains_in
 from .values import differing, is_mapping, leaves, merge_all, text_of, words_in
 
 _MAPPING = "{}"
@@ -20,11 +21,11 @@ _MAPPING = "{}"
 
 def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
     """Distrust each file whose effect depends on other files in a way that collections cannot reproduce."""
-    by_file, ends = {layer.file: layer for layer in layers}, functools.cache(lambda layer: _ends(layer, strategy))
+    by_file, ends = {layer.file: layer for layer in layers}, functools.cache(lambda layer: _ends(_cells(layer), strategy))
     has_trees = any(minion["trees"][1:] for minion in estate.minions.values())
 
-    def conflict(one: Layer, other: Layer) -> bool:
-        return any(len(ends(one)[path] | ends(other)[path]) > 1 for path in ends(one).keys() & ends(other).keys())
+    def conflicts(one: Layer, other: Layer) -> set[tuple]:
+        return {path for path in ends(one).keys() & ends(other).keys() if len(ends(one)[path] | ends(other)[path]) > 1}
 
     def extends_alias(one: Layer, other: Layer) -> bool:
         return strategy != "whole" and any(tuple(path) in ends(one) for path in other.proof["aliased"])
@@ -40,7 +41,7 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
                 yield from (one for one in earlier if kind in merging(one, path))
 
     def find_reasons(first: Layer, second: Layer) -> Iterator[str]:
-        if first.file in second.later and conflict(first, second):
+        if first.file in second.later and conflicts(first, second):
             yield f"may be merged before or after {first.label}"
         for one, other in ((first, second), (second, first)):
             if other.file in one.later and set(other.proof["fragile"]) & set(one.proof["paths"]):
@@ -58,11 +59,12 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
 
     def find_own_reasons(layer: Layer) -> Iterator[str]:
         for shared in (by_file[layer.file[0], sls] for sls in layer.proof["included"]):
+            replaced = _always_replaced(layer, strategy)
             between = (one for one in _ruled(layers) if one.file in shared.later and layer.file in one.later)
             if (
                 shared.is_templated
                 or not shared.rule
-                or any(one not in (layer, shared) and conflict(one, shared) for one in between)
+                or any(one not in (layer, shared) and conflicts(one, shared) - replaced for one in between)
             ):
                 yield f"includes {shared.label} a second time"
         lists = (text for texts in ends(layer).values() for text in texts if text.startswith("["))
@@ -78,6 +80,29 @@ def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
             layer.distrust(reason)
     _doubt_by_example(by_file, estate, strategy)
     doubt_includes(layers)
+
+
+def find_entangled(layers: list[Layer], strategy: str) -> list[Layer]:
+    """
+    Find the files of single hosts that need a collection, or else their values would be wrong after a grain changes.
+
+    A minion's own pillars hold only what its collections lack today, and they override every collection.
+    """
+    ruled = _ruled(layers)
+    varying = {one: _ends(_cells(one), strategy) for one in ruled if one.grains - {"id"} or grains_in(one.rule)}
+
+    def is_entangled(layer: Layer) -> bool:
+        [(minion, values)] = layer.members.items()
+        own = _ends([values], strategy)
+        today = _ends((one.members.get(minion, {}) for one in ruled), strategy)
+        return any(
+            other.file in layer.later or own[path] & today.get(path, set()) or _merges_as(*own[path], strategy)
+            for other, ends in varying.items()
+            for path in own.keys() & ends.keys()
+            if own[path] | ends[path] != {_MAPPING} or strategy == "whole"
+        )
+
+    return [one for one in layers if one.is_own and one.rule and "doubt" not in one.proof and is_entangled(one)]
 
 
 def doubt_includes(layers: list[Layer]) -> None:
@@ -126,8 +151,19 @@ def _doubt_by_example(by_file: dict[tuple, Layer], estate: Estate, strategy: str
                     layer.distrust(f"Salt merges it differently for {minion}")
 
 
-def _ends(layer: Layer, strategy: str) -> dict[tuple, set[str]]:
-    """The values that the file can give, by path. Mappings that merge all count as the same value."""
+def _cells(layer: Layer) -> list[dict]:
+    return [values for _, values in layer.proof["cells"] if values is not None]
+
+
+def _always_replaced(layer: Layer, strategy: str) -> set[tuple]:
+    """The paths at which nothing of an earlier value survives this file, in any case."""
+    ends = (_ends([values], strategy) for values in _cells(layer))
+    paths = [{path for path, (text,) in one.items() if not _merges_as(text, strategy)} for one in ends]
+    return set.intersection(*paths) if paths else set()
+
+
+def _ends(results: Iterable[dict], strategy: str) -> dict[tuple, set[str]]:
+    """The values in these results of files, by path. Mappings that merge all count as the same value."""
     found = {}
 
     def add(path: tuple, value: object) -> None:
@@ -136,7 +172,7 @@ def _ends(layer: Layer, strategy: str) -> dict[tuple, set[str]]:
         for key, item in value.items() if merges else ():
             add((*path, key), item)
 
-    for values in (values or {} for _, values in layer.proof["cells"]):
+    for values in results:
         for name, text in values.items():
             add((write_key(name),), json.loads(text))
     return found

@@ -15,6 +15,8 @@ from .reads import IDENTIFYING
 from .sharing import Division, find_divisions
 from .values import host_of, label_of, text_of
 
+_TOO_LONG = "needs a longer rule than Colonnade allows"
+
 
 @dataclasses.dataclass(eq=False)
 class Layer:
@@ -101,6 +103,12 @@ def task_of(estate, layer=None):
     return {"file": file, "given": given, "minion": minion, "is_member": bool(members), "samples": samples}
 
 
+def doubt_long_stops(top_proof: dict) -> None:
+    """The top file is not proved if no rule can select the minions for which it fails."""
+    if not all(_fits(*one) for one in top_proof.get("failures", ())):
+        top_proof["doubt"] = 1, _TOO_LONG
+
+
 def follow_top(proof: dict, estate: Estate, is_partial: bool) -> None:
     """If an unproved top file reads only grains, replace its doubt with a cell for each of today's combinations."""
     listings = {minion: listing for listing, minions in estate.listings.items() for minion in minions}
@@ -175,7 +183,7 @@ def add_proof(layer, proof, estate, strategy):
         needed = [[layer.rule, *(rule for _, rule in share.conditions)] for share in shares]
         needed += [[layer.target, *one] for one in proof["failures"] if layer.target and estate.samples]
         if not all(_fits(*parts) for parts in needed):
-            layer.follow(estate, "needs a longer rule than Colonnade allows")
+            layer.follow(estate, _TOO_LONG)
 
 
 def _cells_of(proof: dict) -> tuple[list[Dimension], dict[tuple, dict | None], list[dict]]:
@@ -224,6 +232,8 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")
         if options and _fits(rule) and estate.selected(rule) == layer.members.keys():
             layer.rule = rule
+            if layer.is_templated and len(layer.members) == len(options) == 1:
+                layer.is_own = _is_named_after(layer, *layer.members) and rules.selects_only(*options, *layer.members)
             return
     layer.distrust("no rule fits its target")
 
@@ -234,9 +244,6 @@ def _find_own(layers):
     for layer in layers:
         if layer.is_templated and not layer.rule:
             folders.setdefault(layer.label.rpartition(".")[0], []).append(layer)
-        elif layer.is_templated and len(layer.members) == 1:
-            [minion] = layer.members
-            layer.is_own = _is_named_after(layer, minion) and rules.selects_only(layer.rule, minion)
         elif len(layer.targets) == 1 and not layer.is_templated:
             _, text, kind = layer.targets[0]
             is_id = kind in ("compound", "glob") and re.fullmatch(r"[\w.-]+", text)

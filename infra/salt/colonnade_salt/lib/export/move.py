@@ -23,12 +23,12 @@ from ..pillar import environments
 from ..redis_client import import_redis
 from .cases import survey_grains
 from .comparison import compare, differing_names
-from .doubts import doubt_includes, doubt_merges
+from .doubts import doubt_includes, doubt_merges, find_entangled
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
 from .known_secrets import KnownSecrets
-from .layers import add_proof, find_layers, follow_top, task_of
+from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .notices import advise_on_new_hosts, advise_on_stops, find_frozen, find_kept_rules, find_notices, find_unproved, list_frozen
 from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
@@ -240,6 +240,8 @@ def _prove(opts, sources, estate, choices, sent):
     [top_proof] = run_proofs(estate, opts, [task_of(estate)], *how)
     if estate.errors:
         return [], None
+    if estate.samples:
+        doubt_long_stops(top_proof)
     if reason := _doubt_master(opts, sources, estate):
         top_proof["doubt"] = 1, reason
     elif "doubt" in top_proof:
@@ -252,6 +254,9 @@ def _prove(opts, sources, estate, choices, sent):
         return [], None
     for layer, proof in zip(layers, proofs, strict=True):
         add_proof(layer, proof, estate, strategy)
+    for layer in find_entangled(layers, strategy) if estate.samples else ():
+        layer.is_own = False
+        add_proof(layer, layer.proof, estate, strategy)
     doubt_merges(layers, estate, strategy)
     return layers, top_proof
 
