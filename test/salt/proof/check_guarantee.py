@@ -16,6 +16,7 @@ import pathlib
 import re
 import sys
 from collections.abc import Iterator
+from unittest import mock
 
 import exporter
 import salt.cache
@@ -64,12 +65,14 @@ class Master:
         """Make a minion's request, which sends its inventory and registers it."""
         opts = {"cachedir": self._opts["cachedir"], "grains": grains}
         try:
-            pillar = pillar_of(opts, grains["id"], (), self._options)
+            # Only the master's log has the reason for an error.
+            with mock.patch.object(logging.getLogger(pillar_of.__module__), "error") as logged:
+                pillar = pillar_of(opts, grains["id"], (), self._options)
         except ColonnadeError as error:
             # A stop or a reference to a missing grain fails the merge. Any other error is a fault of the test's servers.
             if error.code != "bad_request":
                 raise
-            return {"_errors": [error.detail]}
+            return {"_errors": [str(logged.call_args)]}
         return {name: value for name, value in pillar.items() if name != "colonnade"}
 
     def past_stops(self, grains: dict) -> tuple[dict, set[str]]:
