@@ -41,7 +41,7 @@ export async function runTrees(file: string, trees: number, releases: Record<str
   const settings = {
     masters,
     releases,
-    cli: cli.argv([]),
+    cli: [process.execPath, path.join(cli.dir, 'colonnade.cjs')],
     folder: folder.path,
     token_file: secrets.adminTokenFile,
   };

@@ -81,12 +81,13 @@ class Stops(unittest.TestCase):
         self.assertRegex(explained, r"\(stopped\) .*b.sls fails in Salt")
         self.assertNotIn("broken", explained)
         self.assert_as_salt(master.change, "web2", {**DEV, "roles": []})
-        self.assertEqual(named_in_health(master), {"web3", "web4"})
+        like(master, "web3", "web1")
+        self.assertEqual(master.pillar_of("web3"), master.pillar_of("web1"))
+        self.assertEqual(named_in_health(master), {"web4"})
 
-        # A plan that adds a stopped host breaks no reference.
+        # A plan that stops another host breaks no reference.
         folder = master.folder / "estate"
         master.run("pull", str(folder))
-        master.call("DELETE", f"/masters/{master.id}/minions/web3", headers={"If-Match": "*"})
         for stop in folder.rglob("*"):
             if stop.is_file() and "eq" in (text := stop.read_text()) and f"{master.id}.00-stop.b" in str(stop):
                 stop.write_text(text.replace("web*", "d*"))
@@ -179,6 +180,17 @@ class Stops(unittest.TestCase):
         self.assert_stopped("b.sls", master.add, "out2", {})
         like(master, "out2", "out1")
         self.assertEqual(master.pillar_of("out2"), {"a": 1})
+
+    def test_a_missing_file_stops_its_hosts(self):
+        files = {"top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}", "a.sls": "a: 1", "hosts/web1.sls": "b: 1"}
+        master = master_of(files, {"web1": PROD})
+        self.moved(master)
+        self.assert_stopped("top.sls.*--like", master.add, "web2", PROD)
+        like(master, "web2", "web1")
+        self.assertEqual(master.pillar_of("web2"), {"a": 1})
+        master.write({"top.sls": "base: {'*': [a], web1: [hosts.web1], 'db*': [gone]}"})
+        self.moved(master)
+        self.assert_stopped("top.sls lists gone.sls", master.add, "db1", PROD)
 
     def test_a_host_keeps_its_own_file_and_no_placeholder_when_its_grains_change(self):
         files = {

@@ -156,7 +156,7 @@ async function findLifts(session: Session, model: Model, minions: readonly Targe
   for (const minion of minions) {
     const named = apply('add', [...model.collections, ...minion.collections], added);
     const { collections, warnings } = await withinRate(session, () => liftStops(session.api(), model, minion, named));
-    for (const warning of warnings) session.out.note(`warning: ${warning}`);
+    for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
     lifts.set(minion.id, collections);
   }
   return lifts;

@@ -23,6 +23,7 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
   for (const { name, reasons } of stops) {
     const needed = await findLifting(api, model, minion, name);
     if (needed.length === 0) found.warnings.push(...reasons.map((reason) => `${minion.id}: ${reason}`));
+    else if (!mayCopy) found.warnings.push(`${minion.id} has sent no grains yet, so run this again if its first request is stopped`);
     if (needed.length === 0 || !mayCopy) continue;
     if (await mayBePersonal(api, model, needed)) {
       const step = `If it is shared, add ${needed.map((id) => `--collection ${id}`).join(' ')}`;
@@ -63,7 +64,7 @@ async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]
   for (const id of ids) {
     const { secrets, pillars } = await readGrants(api, [id]);
     if (secrets.length === 0) continue;
-    const followsGrains = pillars.some(({ name }) => isStopName(name));
+    const followsGrains = pillars.some(({ name }) => isStopName(name) && !name.endsWith('/fails'));
     const all = followsGrains ? (await api.readAll('GET /collections', {})).map((one) => one.id) : [];
     if (!(await isAnyShared([id, ...all.filter((one) => fileOf(one) === fileOf(id))]))) return true;
   }

@@ -38,6 +38,9 @@ class Layer:
     is_templated: bool = False
     # The file belongs to a single minion.
     is_own: bool = False
+    # Such a file may depend on grains. Then it either keeps today's values, or gets a rule like any other file.
+    is_frozen: bool = False
+    was_own: bool = False
     # See `Proving.result`.
     proof: dict = dataclasses.field(default_factory=dict)
     # By name, what each case gets. This is None if only the values of the members are known.
@@ -79,6 +82,10 @@ class Layer:
 
     def distrust(self, reason: str, line: int = 1) -> None:
         """Take the rule away. The first reason stays."""
+        if self.was_own:
+            self.is_own = self.is_frozen = True
+            self.followed = self.unproved = self.divisions = None
+            return
         self.rule, self.doubt = None, self.doubt or self.unproved or (line, reason)
         self.followed = None
 
@@ -105,7 +112,7 @@ def task_of(estate, layer=None):
 
 def doubt_long_stops(top_proof: dict) -> None:
     """The top file is not proved if no rule can select the minions for which it fails."""
-    if not all(_fits(*one) for one in top_proof.get("failures", ())):
+    if not all(fits(*one) for one in top_proof.get("failures", ())):
         top_proof["doubt"] = 1, _TOO_LONG
 
 
@@ -199,7 +206,7 @@ def _cells_of(proof: dict) -> tuple[list[Dimension], dict[tuple, dict | None], l
     return dimensions, cells, guards
 
 
-def _fits(*parts: dict) -> bool:
+def fits(*parts: dict) -> bool:
     return rules.fits(rules.rule_to_store(rules.for_master("", *parts), None))
 
 
@@ -230,7 +237,7 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         # If the file has members, the missing grain stops the export instead.
         if not layer.members and (unsent := rules.grains_in(rule) - set(sent)):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")
-        if options and _fits(rule) and estate.selected(rule) == layer.members.keys():
+        if options and fits(rule) and estate.selected(rule) == layer.members.keys():
             layer.rule = rule
             if layer.is_templated and len(layer.members) == len(options) == 1:
                 layer.is_own = _is_named_after(layer, *layer.members) and rules.selects_only(*options, *layer.members)

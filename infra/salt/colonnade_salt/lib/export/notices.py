@@ -24,8 +24,7 @@ def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
     """The files whose members keep today's values when their grains change."""
     if "doubt" in top_proof:
         return ["top.sls"]
-    own = {one for one in layers if one.is_own and (one.proof["reads"] is None or one.grains - {"id"})}
-    return [one.name for one in layers if one.doubt or one in own]
+    return [one.name for one in layers if one.doubt or one.is_frozen]
 
 
 def advise_on_stops(master: str, is_partial: bool) -> str:

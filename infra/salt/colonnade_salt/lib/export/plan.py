@@ -28,6 +28,7 @@ from .values import (
     leaves,
     merge,
     merge_all,
+    part_of,
     slug,
     text_of,
     with_removals,
@@ -93,6 +94,8 @@ class Plan:
         self._fold_if_crowded()
         self.sort_memberships()
         self.complete(may_order=True)
+        for layer in (one for one in layers if one.is_own and self._names.has_stops):
+            self._pin(layer)
         self._share_copies(layers)
         self._add_orders()
 
@@ -235,6 +238,18 @@ class Plan:
             for name, text in pillar.items():
                 self._complete(minion, name, text, may_order)
 
+    def _pin(self, layer: Layer) -> None:
+        """Store all that a host's own file sets, because its collections may give other values when grains change."""
+        for minion, values in layer.members.items():
+            own, pillar = self.own[minion], self._estate.pillars[minion]
+            for name in (name for name in values if name in pillar):
+                strategy, wanted = self.strategies.get(name, "whole"), json.loads(pillar[name])
+                pinned = wanted if strategy == "whole" else part_of(wanted, json.loads(values[name]))
+                pinned = merge(pinned, own[name], strategy) if name in own else pinned
+                keys = self._find_order(minion, name, [*self._values_of(minion, name), pinned], strategy)
+                if keys is not None and write_key(name) not in own.get(MERGE_OPTIONS, ()):
+                    own[name], self._orders[minion][name] = pinned, keys
+
     def _merge_deep(self, name, value):
         kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[self.strategy]
         if isinstance(value, kinds) and not is_marker(value):
@@ -283,14 +298,22 @@ class Plan:
         orders, groups = {}, {}
         for minion, found in self._orders.items():
             for name, keys in (pair for pair in found.items() if pair[1]):
-                orders.setdefault((name, text_of(keys)), []).append(minion)
-        for (name, keys), minions in orders.items():
+                orders.setdefault((name, text_of(keys), self._varying(minion, name)), []).append(minion)
+        for (name, keys, varying), minions in orders.items():
             for at in range(0, len(minions), rules.MOST_LISTED):
-                groups.setdefault(tuple(minions[at : at + rules.MOST_LISTED]), {})[name] = json.loads(keys)
-        for minions, pillars in groups.items():
+                groups.setdefault((tuple(minions[at : at + rules.MOST_LISTED]), varying), {})[name] = json.loads(keys)
+        for (minions, varying), pillars in groups.items():
             rule = rules.for_master(self.master, rules.one_of("minion_id", list(minions)))
+            # A placeholder must leave together with the value that replaces it.
+            narrow = rules.rule_to_store(rules.for_master(self.master, rule, *(one.rule for one in varying)), None)
+            rule = narrow if varying and rules.fits(narrow) else rule
             new_id = self._names.of_group(f"{self.master}.order.{slug(min(pillars))}", minions, rule)
             self.add(new_id, f"Order of keys in {', '.join(pillars)}", minions, rule).pillars = pillars
+
+    def _varying(self, minion: str, name: str) -> tuple[Collection, ...]:
+        """The collections that give the minion this name only while its grains match."""
+        ruled = (one for one in self._joined[minion] if self._names.has_stops and not one.lists(minion))
+        return tuple(one for one in ruled if name in one.pillars and rules.grains_in(one.rule))
 
     def _share_copies(self, layers):
         """

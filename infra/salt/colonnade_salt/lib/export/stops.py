@@ -34,7 +34,7 @@ class Stops:
     def __init__(self, plan: Plan, estate: Estate, names: Names) -> None:
         self._plan, self._estate, self._names = plan, estate, names
         self._by_rule: dict[str, Collection] = {}
-        self._like = f"Run colonnade minion add {plan.master} MINION --like OTHER"
+        self._like = f"colonnade minion add {plan.master} MINION --like OTHER"
         self.lines: list[str] = []
 
     def add(self, layers: list[Layer], top_proof: dict) -> None:
@@ -43,7 +43,7 @@ class Stops:
         elif "followed" in top_proof:
             self._follow_top(top_proof["followed"])
         else:
-            self._stop_failures(_TOP, "top", None, top_proof["failures"])
+            self._stop_top(top_proof["failures"])
         for layer in () if "doubt" in top_proof else layers:
             if layer.doubt:
                 lifting = [] if layer.is_own else [self.base_of(layer)]
@@ -51,8 +51,12 @@ class Stops:
                 self._stop_unplaced(layer.name, layer.label, layer.target, lifting, layer.grains)
             elif layer.followed:
                 self._stop_others(layer.name, layer.label, layer.target, layer.followed)
-            elif layer.target and "doubt" not in layer.proof:
-                self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"])
+            elif layer.target and not (layer.proof["path"] or layer.members):
+                self._stop_missing(layer)
+            elif layer.target and layer.proof.get("failures") and not layer.is_own:
+                # The collections of a lenient file also match some minions for which it fails.
+                lifting = [] if layer.proof["is_lenient"] or layer.was_own else self._plan.of_file[layer.file]
+                self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
         self._spare_crowded()
 
     def base_of(self, layer: Layer) -> Collection:
@@ -101,7 +105,7 @@ class Stops:
     ) -> None:
         reads = f" reads {_grains(grains)} and" if grains else ""
         why = f"{file}{reads} is not proved, and nobody has placed this minion"
-        step = f"{self._like}, or give {lifting[-1].id} a membership rule"
+        step = f"Run {self._like}, or give {lifting[-1].id} a membership rule"
         self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
         for one in lifting:
             one.stops[stop_name(label)] = LIFT
@@ -116,19 +120,41 @@ class Stops:
     def _stop_others(self, file: str, label: str, target: dict | None, followed: Combinations) -> None:
         if followed.grains:
             why = f"{file} reads {_grains(followed.grains)}, and no exported minion had the same values"
-            step = f"{self._like}, extend the rule of a collection of that file, or export again"
+            step = f"Run {self._like}, extend the rule of a collection of that file, or export again"
             self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
             self.lines.append(f"{file}: new values of {', '.join(followed.grains)}")
 
-    def _stop_failures(self, file: str, label: str, target: dict | None, failures: list[list[dict]]) -> None:
-        read = set()
+    def _stop_top(self, failures: list[list[dict]]) -> None:
+        """A top file that fails for every new id, as it does without a host's file, only needs that host placed."""
+        by_id = [one for one in failures if not rules.grains_in(rules.for_master("", *one))]
+        if not by_id or len(self._plan.own) > rules.MOST_LISTED:
+            return self._stop_failures(_TOP, "top", None, failures, [])
+        rule = rules.for_master(self._plan.master, rules.one_of("minion_id", sorted(self._plan.own)))
+        known = self._plan.add(f"{self._plan.master}.sls.top.known", "top, known ids", self._plan.own, rule)
+        known.stops[stop_name("top")] = LIFT
+        for conditions in by_id:
+            why = f"{_TOP} fails in Salt for this id. Run {self._like}, or add the host to the files and export again"
+            self._collection("top", *conditions).stops[stop_name("top")] = stop_of(why)
+        self.lines.append(f"{_TOP}: fails in Salt for new ids")
+        return self._stop_failures(_TOP, "top", None, [one for one in failures if one not in by_id], [])
+
+    def _stop_missing(self, layer: Layer) -> None:
+        one = self._collection(f"{layer.label}.fails", layer.target)
+        why = f"{_TOP} lists {layer.name}, which is missing. Add it and export again, or change the rule of {one.id}"
+        one.stops[f"{stop_name(layer.label)}/fails"] = stop_of(why)
+        self.lines.append(f"{layer.name}: is missing")
+
+    def _stop_failures(self, file: str, label: str, target: dict | None, failures: list[list[dict]], lifting: list[Collection]) -> None:
+        name, read = f"{stop_name(label)}/fails", set()
         for conditions in failures:
             grains = rules.grains_in(rules.for_master("", *conditions)) or {"id"}
             one = self._collection(f"{label}.fails", target, *conditions)
             why = f"{file} fails in Salt for this minion, because of {_grains(grains)}"
-            step = f"Correct the grain, or set the missing values and exclude the minion from the rule of {one.id}"
-            one.stops[f"{stop_name(label)}/fails"] = stop_of(f"{why}. {step}")
+            step = f"run {self._like}" if lifting else f"set its values and exclude it from the rule of {one.id}"
+            one.stops[name] = stop_of(f"{why}. Correct the grain, or {step}")
             read |= grains
+        for one in lifting:
+            one.stops[name] = LIFT
         self.lines += [f"{file}: fails in Salt for some values of {', '.join(sorted(read))}"] * bool(read)
 
     def _spare_crowded(self) -> None:

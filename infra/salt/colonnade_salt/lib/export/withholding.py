@@ -21,7 +21,7 @@ def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable
     by_collection = {}
     for pillar in pillars:
         by_collection.setdefault(pillar.scope, []).append(pillar)
-    before = [(layer.doubt, layer.divisions is None) for layer in layers]
+    before = [(layer.doubt, layer.is_own, layer.divisions is None) for layer in layers]
     for layer in (one for one in layers if one.divisions is not None or one.followed):
         collections = plan.of_file.get(layer.file, ())
         found = [pillar for one in collections for pillar in by_collection.get(("collection", one.id), ())]
@@ -37,7 +37,7 @@ def withhold(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable
             doubt_secrets(layer, {pillar.name for pillar in found if pillar.reasons}, layers, top_proof)
     doubt_crowding(layers, plan, estate, "followed" in top_proof)
     doubt_includes(layers)
-    return before != [(layer.doubt, layer.divisions is None) for layer in layers]
+    return before != [(layer.doubt, layer.is_own, layer.divisions is None) for layer in layers]
 
 
 def _controls(layer: Layer, name: str) -> bool:
