@@ -182,7 +182,7 @@ class Stops(unittest.TestCase):
         self.assertEqual(master.pillar_of("out2"), {"a": 1})
 
     def test_a_missing_file_stops_its_hosts(self):
-        files = {"top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}", "a.sls": "a: 1", "hosts/web1.sls": "b: 1"}
+        files = {"top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}", "a.sls": "a: 1", "hosts/web1.sls": "b: {{ grains.os }}"}
         master = master_of(files, {"web1": PROD})
         self.moved(master)
         self.assert_stopped("top.sls.*--like", master.add, "web2", PROD)

@@ -92,7 +92,7 @@ class Trees(unittest.TestCase):
         self.assertCountEqual([":".join(path) for path in found], but)
 
     def assert_guarantee(self, master, report, minion, grains):
-        wanted = master.from_files(minion, grains, emptied=unproved_of(report))
+        wanted = master.from_files(minion, grains, emptied=report.get("frozen", ()))
         self.assertEqual(*(json.dumps(one, sort_keys=True) for one in (master.add(minion, grains), wanted)))
 
     def test_each_file_that_is_not_understood_is_listed_in_a_short_preview_and_gets_no_rule(self):
@@ -104,12 +104,12 @@ class Trees(unittest.TestCase):
         grains = {**NORTH, "mem_total": 4000, "osrelease": "12", "ipv4": []}
         master = Master(SETTINGS, files, {"web1": grains}, sent=["area", "mem_total"])
         with mock.patch.object(sys.stdout, "isatty", return_value=True):
-            report = self.moved(master)
+            report = self.moved(master, partial=True)
         lines = [f"{name}.sls:{why}" for name, (_, why) in UNPROVED.items()]
         self.assertEqual(report["not_proved"], [*lines, "subnet.sls:1: no rule fits its target"])
         self.assertLess(len(salt.output.out_format(report, "nested", {**master.opts, "color": False}).split()), 300)
         self.assertIn(f"colonnade minion add {master.id} NEW --like EXISTING", report["new_hosts"])
-        self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(25)})
+        self.assert_guarantee(master, master.export(apply=False), "dmz1", grains)
         self.assertEqual(master.call("GET", f"/collections/{master.id}.sls.options")["name"], "options (not proved)")
 
     def test_a_host_that_joins_an_unproved_file_gets_no_null_where_its_members_differ(self):
@@ -145,7 +145,7 @@ class Trees(unittest.TestCase):
             "nested.sls": "dns: {{ {'north': {'ip': 1} }[grains.area].ip }}\nos: {{ {'Debian': 1}[grains.os] }}",
         }
         master = Master(SETTINGS, files, {"web1": NORTH})
-        report, pop = self.moved(master), {**NORTH, "area": "pop"}
+        report, pop = self.moved(master, partial=True), {**NORTH, "area": "pop"}
         from_salt = master.from_files("web2", pop)
         self.assertEqual((from_salt["tls"], from_salt["open"]), (True, False))
         self.assertIn("built-in method", from_salt["vpn"])
@@ -223,7 +223,7 @@ base:
         files = {f"{name}.sls": f"{name}: 1" for [name] in top.values()}
         files["top.sls"] = json.dumps({"base": top})
         master = Master(SETTINGS, files, {"web1": {**NORTH, "roles": ["r63"]}})
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         self.assert_guarantee(master, report, "db1", {**NORTH, "roles": [f"r{at}" for at in range(64)]})
         why = "1: may put a minion into more than 64 collections"
         self.assertEqual(unproved_of(report), {f"r{at}.sls": why for at in (60, 61, 62)})
@@ -255,7 +255,7 @@ base:
         minions["worker1"]["saltenv"] = "dev"
         self.assertEqual(master.from_files("web2", NORTH, saltenv="dev"), {"release": "testing"})
         with mock.patch.object(move, "find_minions", return_value=minions):
-            report = self.moved(master, pillarenv="*")
+            report = self.moved(master, partial=True, pillarenv="*")
         reasons = {"top.sls": "1: the minions have different saltenvs, which no rule can test"}
         self.assertEqual((master.add("web2", NORTH), unproved_of(report)), ({}, reasons))
 
@@ -330,7 +330,7 @@ backup:
             "override.sls": "db: {password: null}",
         }
         master = Master(SETTINGS, files, {"web1": NORTH})
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         reasons = {
             "secret.sls": "1: has secrets that the unproved late may override",
             "b.sls": "1: may be merged before or after a",
@@ -402,7 +402,7 @@ node: {name: {{ grains.id }}, url: 'https://{{ grains.host }}/${path}'}
         by_id = {"app.sls": files["app.sls"].replace("PIN", "x{{ grains.id | length }}")}
         minions = {"db1": {**NORTH, "serial": "s-db"}, "web1": {**NORTH, "serial": "s-web"}}
         master = Master(SETTINGS, {**files, **by_id}, minions)
-        self.assertEqual(unproved_of(self.moved(master)).keys(), {"app.sls", "serial.sls", "copied.sls"})
+        self.assertEqual(unproved_of(self.moved(master, partial=True)).keys(), {"app.sls", "serial.sls", "copied.sls"})
         self.assertEqual(master.add("db2", {**SOUTH, "area": "east", "serial": "s-new"}), {})
         self.assertEqual(master.add("db3", SOUTH), {"vpn": "of-south"})
         own = master.stored()["db1", "app"]
@@ -438,7 +438,7 @@ base:
             **{f"hosts/{host}.sls": f"roles: {some}" for host, some in roles.items()},
         }
         master = Master(SETTINGS, files, dict.fromkeys(roles, NORTH))
-        self.assertEqual(unproved_of(self.moved(master)), {"top.sls": "2: computes with the id"})
+        self.assertEqual(unproved_of(self.moved(master, partial=True)), {"top.sls": "2: computes with the id"})
         stored = master.stored()
         self.assertEqual(stored["sls.role.web", "nginx"]["outline"], {"name": {"!ref": "colonnade:minion"}})
         self.assertLessEqual({("sls.role.mail", "postfix"), *((host, "roles") for host in roles)}, stored.keys())
@@ -521,7 +521,7 @@ base:
         master.write({"guess.sls": files["guess.sls"].replace("port: 1", "port: 2"), "plain.sls": "motd: {new: 1}"})
         self.moved(master, replace_secrets=True)
         self.assert_as_files(master, "web3", {**north, "osrelease": "11"}, but=["part"])
-        report = self.moved(master, replace_secrets=True, restructure=True)
+        report = self.moved(master, replace_secrets=True, restructure=True, partial=True)
         self.assertEqual(unproved_of(report).keys(), {"guess.sls", "tls.sls"})
         self.assert_guarantee(master, report, "db3", {**north, "area": "North"})
 
@@ -660,7 +660,7 @@ def lease(*words):
         ):
             self.assertIn(warning, report["warnings"])
         self.assertEqual(unproved_of(report)["net.sls"], "1: needs net in inventory_grains")
-        self.assertNotIn("minions: 0", str(report["collections"]))
+        self.assertEqual(report["collections"]["sls.unused"], "minions: 0; pillars: colonnade_stop/unused")
 
     def test_sigterm_ends_the_export_and_its_workers(self):
         module = (
@@ -705,14 +705,14 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         old = {**NORTH, "osmajorrelease": 11}
         minions = {"web11": old, "web12": {**old, "osmajorrelease": 12, "roles": ["b"]}, "test-1": {**old, **SOUTH}}
         master = Master(SETTINGS, files, minions)
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         reasons = {
             "salt.sls": "1: prints a grain in a pillar that controls Salt",
             "login.sls": "1: builds a secret from the id or a grain",
         }
         self.assertEqual(unproved_of(report), reasons)
         new = {**old, "area": "east", "virtual": "xen", "osmajorrelease": 20, "roles": ["d", "x", "a"]}
-        self.assert_guarantee(master, report, "web20", new)
+        self.assert_guarantee(master, {"frozen": reasons}, "web20", new)
         self.assert_guarantee(master, report, "test-2", {**old, "osmajorrelease": 8})
         self.assertEqual(sum(".05-flags" in one for one in report["collections"]), 5)
 

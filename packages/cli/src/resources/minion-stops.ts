@@ -3,6 +3,9 @@ import type { Api } from '@colonnade/api-client';
 import { isStopName, STOP } from '@colonnade/contracts';
 import { type Model, readGrants } from './minion-model.ts';
 
+/** How the export ends the name of a collection that holds a single host's file. */
+const OF_ONE_HOST = ' (one host)';
+
 type Minion = { id: string; rule_collections?: string[] | undefined; last_request_at?: string | undefined };
 
 /**
@@ -46,7 +49,9 @@ async function readStops(api: Api, { master }: Model, { id }: Minion, collection
 
 /** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
 async function findLifting(api: Api, model: Model, minion: Minion, stop: string): Promise<string[]> {
-  const ofFiles = model.byRule.filter((id) => id.startsWith(`${model.master}.sls.`));
+  const ofFiles: string[] = [];
+  for (const id of model.byRule.filter((one) => one.startsWith(`${model.master}.sls.`)))
+    if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(OF_ONE_HOST)) ofFiles.push(id);
   const { pillars } = await readGrants(api, ofFiles);
   const lifting = pillars.filter(({ name, outline }) => name === stop && outline === true).map(({ tgt_id }) => tgt_id);
   if (stop !== `${STOP}/top` || lifting.length === 0) return lifting;

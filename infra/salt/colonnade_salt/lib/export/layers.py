@@ -112,7 +112,7 @@ def task_of(estate, layer=None):
 
 def doubt_long_stops(top_proof: dict) -> None:
     """The top file is not proved if no rule can select the minions for which it fails."""
-    if not all(fits(*one) for one in top_proof.get("failures", ())):
+    if not all(_fits(*one) for one in top_proof.get("failures", ())):
         top_proof["doubt"] = 1, _TOO_LONG
 
 
@@ -206,7 +206,7 @@ def _cells_of(proof: dict) -> tuple[list[Dimension], dict[tuple, dict | None], l
     return dimensions, cells, guards
 
 
-def fits(*parts: dict) -> bool:
+def _fits(*parts: dict) -> bool:
     return rules.fits(rules.rule_to_store(rules.for_master("", *parts), None))
 
 
@@ -237,7 +237,7 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         # If the file has members, the missing grain stops the export instead.
         if not layer.members and (unsent := rules.grains_in(rule) - set(sent)):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")
-        if options and fits(rule) and estate.selected(rule) == layer.members.keys():
+        if options and _fits(rule) and estate.selected(rule) == layer.members.keys():
             layer.rule = rule
             if layer.is_templated and len(layer.members) == len(options) == 1:
                 layer.is_own = _is_named_after(layer, *layer.members) and rules.selects_only(*options, *layer.members)

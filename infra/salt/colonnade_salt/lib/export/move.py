@@ -23,12 +23,12 @@ from ..pillar import environments
 from ..redis_client import import_redis
 from .cases import survey_grains
 from .comparison import compare, differing_names
-from .doubts import doubt_includes, doubt_merges, find_entangled
+from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
 from .known_secrets import KnownSecrets
-from .layers import add_proof, doubt_long_stops, find_layers, fits, follow_top, task_of
+from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .notices import advise_on_new_hosts, advise_on_stops, find_frozen, find_kept_rules, find_notices, find_unproved, list_frozen
 from .own_files import rule_own_files
 from .own_secrets import find_personal, require_own_secrets
@@ -247,8 +247,6 @@ def _prove(opts, sources, estate, choices, sent):
         top_proof["doubt"] = 1, reason
     elif "doubt" in top_proof:
         follow_top(top_proof, estate, choices.partial)
-    elif estate.samples and not all(fits(*conditions) for conditions in top_proof["failures"]):
-        top_proof["doubt"] = 1, "needs a longer rule than Colonnade allows"
     groups = opts.get("nodegroups") or {}
     nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
     layers = find_layers(estate, top_proof, nodegroups, sent)
@@ -257,10 +255,7 @@ def _prove(opts, sources, estate, choices, sent):
         return [], None
     for layer, proof in zip(layers, proofs, strict=True):
         add_proof(layer, proof, estate, strategy)
-    for layer in find_entangled(layers, strategy) if estate.samples else ():
-        layer.is_own = False
-        add_proof(layer, layer.proof, estate, strategy)
-    rule_own_files(layers, top_proof, estate, strategy)
+    rule_own_files(layers, estate, strategy)
     doubt_merges(layers, estate, strategy)
     return layers, top_proof
 

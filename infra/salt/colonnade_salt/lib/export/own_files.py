@@ -1,5 +1,6 @@
 """Keeps the file of a single host right when that host's grains change."""
 
+from .doubts import find_entangled
 from .estate import Estate
 from .layers import Layer, add_proof
 from .rules import grains_in
@@ -8,18 +9,12 @@ from .rules import grains_in
 _MOST_RULED = 200
 
 
-def rule_own_files(layers: list[Layer], top_proof: dict, estate: Estate, strategy: str) -> None:
-    """
-    A minion's own pillars ignore its grains and always win. Where Salt's result differs, the file gets a rule instead.
-
-    It stays frozen if ``--like`` could copy its collection, which happens when it lifts a stop of the top file.
-    """
-    varying = [one for one in layers if not one.is_own and one.rule and (one.grains - {"id"} or grains_in(one.rule))]
+def rule_own_files(layers: list[Layer], estate: Estate, strategy: str) -> None:
+    """A minion's own pillars ignore its grains, so a file that grains affect gets a rule or counts as frozen."""
+    entangled = set(find_entangled(layers, strategy))
     for layer in (one for one in layers if one.is_own):
-        is_overridden = any(one.file in layer.later and one.texts.keys() & layer.texts.keys() for one in varying)
         reads = layer.grains | (grains_in(layer.rule) if layer.rule else set())
-        layer.is_frozen = layer.proof["reads"] is None or bool(reads - {"id"}) or is_overridden
-    if estate.samples and top_proof.get("failures") == []:
-        for layer in [one for one in layers if one.is_frozen and one.target][:_MOST_RULED]:
-            layer.is_own, layer.is_frozen, layer.was_own = False, False, True
-            add_proof(layer, layer.proof, estate, strategy)
+        layer.is_frozen = "doubt" in layer.proof or bool(reads - {"id"}) or layer in entangled
+    for layer in [one for one in layers if one.is_frozen and one.target and estate.samples][:_MOST_RULED]:
+        layer.is_own, layer.is_frozen, layer.was_own = False, False, True
+        add_proof(layer, layer.proof, estate, strategy)

@@ -13,7 +13,7 @@ import re
 from ..outline import is_marker, write_key
 from . import rules
 from .carried import carry_over, is_same_shape, kept, selected
-from .collection import LIFT, NOT_PROVED, Collection, stop_name
+from .collection import LIFT, NOT_PROVED, OF_ONE_HOST, Collection, stop_name
 from .combinations import Combination
 from .facts import filled, generalise, without_placeholders
 from .layers import Layer
@@ -28,7 +28,6 @@ from .values import (
     leaves,
     merge,
     merge_all,
-    part_of,
     slug,
     text_of,
     with_removals,
@@ -86,6 +85,8 @@ class Plan:
         for layer in layers:
             layer_id = prefix + (f"{numbers[layer]}-" if layer.rule and layer in ruled else "") + slugs[layer]
             self.of_file[layer.file] = [self._add(one) for one in self._collections_of(layer, layer_id)]
+            for one in self.of_file[layer.file] if layer.was_own else ():
+                one.name += OF_ONE_HOST
         # Nobody knows which other files an unproved top file lists for a new minion.
         for one in () if is_top_proved else earlier_ids:
             is_idle = self._names.must_keep(one) and not kept(one, self._estate, self._names).members
@@ -94,8 +95,6 @@ class Plan:
         self._fold_if_crowded()
         self.sort_memberships()
         self.complete(may_order=True)
-        for layer in (one for one in layers if one.is_own and self._names.has_stops):
-            self._pin(layer)
         self._share_copies(layers)
         self._add_orders()
 
@@ -237,18 +236,6 @@ class Plan:
         for minion, pillar in self._estate.pillars.items():
             for name, text in pillar.items():
                 self._complete(minion, name, text, may_order)
-
-    def _pin(self, layer: Layer) -> None:
-        """Store all that a host's own file sets, because its collections may give other values when grains change."""
-        for minion, values in layer.members.items():
-            own, pillar = self.own[minion], self._estate.pillars[minion]
-            for name in (name for name in values if name in pillar):
-                strategy, wanted = self.strategies.get(name, "whole"), json.loads(pillar[name])
-                pinned = wanted if strategy == "whole" else part_of(wanted, json.loads(values[name]))
-                pinned = merge(pinned, own[name], strategy) if name in own else pinned
-                keys = self._find_order(minion, name, [*self._values_of(minion, name), pinned], strategy)
-                if keys is not None and write_key(name) not in own.get(MERGE_OPTIONS, ()):
-                    own[name], self._orders[minion][name] = pinned, keys
 
     def _merge_deep(self, name, value):
         kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[self.strategy]

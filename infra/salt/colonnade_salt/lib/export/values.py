@@ -68,13 +68,6 @@ def without(value: dict, paths: set[tuple], path: tuple = ()) -> dict:
     return {key: without(item, paths, (*path, key)) if is_mapping(item) else item for key, item in kept}
 
 
-def part_of(value: object, shape: object) -> object:
-    """Return the parts of the value that ``shape`` sets too. Of a joined list, these are the items of ``shape``."""
-    if is_mapping(value) and is_mapping(shape):
-        return {key: part_of(item, shape[key]) for key, item in value.items() if key in shape}
-    return shape if isinstance(value, list) and isinstance(shape, list) else value
-
-
 def keys_of(path):
     """The path without its list positions."""
     return tuple(step for step in path if isinstance(step, str))
