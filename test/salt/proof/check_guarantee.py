@@ -31,7 +31,8 @@ ABSENT = "(absent)"
 FORCE = {"force": "true"}
 KINDS = ("new", "changed")
 PART = re.compile(r"f\d\d")
-STOP = re.compile(r"the export stopped this pillar: (\S+)( fails in Salt)?")
+# A stop for the top file stays, because it leaves nothing to compare.
+STOP = re.compile(r"the export stopped this pillar: (?!top\.sls)(\S+)( fails in Salt)?")
 SHARED = re.compile(r"\b(app|listed|motd|login|own):")
 
 
@@ -82,7 +83,7 @@ class Master:
         while stop := STOP.search(str((pillar := self.from_colonnade(grains)).get("_errors"))):
             label = stop[1].removesuffix(".sls").removesuffix("/init").replace("/", ".")
             lift = {**target, "name": f"colonnade_stop/{label}{'/fails' * bool(stop[2])}", "value": True, "hidden": True}
-            lifts[call_api(self._options, token, "POST", "/pillars", lift, query=FORCE)["id"]] = stop[1]
+            lifts[call_api(self._options, token, "POST", "/pillars", lift, query=FORCE)["pid"]] = stop[1]
         for lift in lifts if grains["id"] in self._tree.today else ():
             call_api(self._options, token, "DELETE", f"/pillars/{lift}", query=FORCE, headers={"If-Match": "*"})
         return pillar, set(lifts.values())
@@ -125,7 +126,7 @@ def violations(master: Master, tree: Tree, grains: dict, report: dict, counts: c
     kind = "changed" if grains["id"] in tree.today else "new"
     frozen = set(report.get("frozen", ())) if kind == "changed" else set()
     counts[kind] += 1
-    if "_errors" in given or "top.sls" in stopped | frozen:
+    if "_errors" in given or "top.sls" in frozen:
         return
     # A stopped file that isn't proved gives nothing, so even the pillars that it shares with others can be compared.
     files, emptied = tree.files(), stopped & {entry["file"] for entry in report["not_proved"]} - frozen - {"f00/init.sls"}
