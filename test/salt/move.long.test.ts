@@ -236,7 +236,12 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     assert.match(await stored('/masters/m1/minions'), /"items":\[\]/u);
     assert.equal(code, 0, text);
     assert.deepEqual(Object.keys(collections), [
-      ...['m1.00-merge', 'm1.00-stop.postgres.included', 'm1.sls.01-users', 'm1.sls.01-users.os_family-debian'],
+      ...[
+        'm1.00-merge',
+        'm1.00-stop.postgres.included',
+        'm1.sls.01-users',
+        'm1.sls.01-users.os_family-debian',
+      ],
       ...[
         'm1.sls.01-users.os_family-not-debian',
         'm1.sls.02-openssh',

@@ -15,7 +15,11 @@ const here = import.meta.dirname;
  * @param trees the number of trees in the file, because each needs its own master
  * @param releases the folders of earlier releases, by version
  */
-export async function runTrees(file: string, trees: number, releases: Record<string, string | null>): Promise<void> {
+export async function runTrees(
+  file: string,
+  trees: number,
+  releases: Record<string, string | null>,
+): Promise<void> {
   await using world = await stackForTests();
   await using folder = await tempDir('trees');
   await using cli = await bundledCli();

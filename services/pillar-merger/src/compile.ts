@@ -1,7 +1,8 @@
 import {
   type Call,
   COLLECTIONS_KEY,
-  ColonnadeError, isStopName,
+  ColonnadeError,
+  isStopName,
   LIMITS,
   type mergerCompile,
   quantity,

@@ -182,7 +182,11 @@ class Stops(unittest.TestCase):
         self.assertEqual(master.pillar_of("out2"), {"a": 1})
 
     def test_a_missing_file_stops_its_hosts(self):
-        files = {"top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}", "a.sls": "a: 1", "hosts/web1.sls": "b: {{ grains.os }}"}
+        files = {
+            "top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}",
+            "a.sls": "a: 1",
+            "hosts/web1.sls": "b: {{ grains.os }}",
+        }
         master = master_of(files, {"web1": PROD})
         self.moved(master)
         self.assert_stopped("top.sls.*--like", master.add, "web2", PROD)
@@ -228,7 +232,9 @@ class Stops(unittest.TestCase):
         while "last_request_at" not in master.minions()[-1]:
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.2)
-        self.assertEqual([(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2)
+        self.assertEqual(
+            [(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2
+        )
 
 
 logging.disable(logging.CRITICAL)

@@ -36,7 +36,11 @@ function rowsOf(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'sour
       .join(' and ');
   const notes = [
     ...(lost.length === 0 ? [] : [`, over ${lost.map(originText).join(' and ')}`]),
-    ...(hidden ? [` (hidden: ${isStopName(name) ? 'the minion gets a partial pillar' : 'available only through references'})`] : []),
+    ...(hidden
+      ? [
+          ` (hidden: ${isStopName(name) ? 'the minion gets a partial pillar' : 'available only through references'})`,
+        ]
+      : []),
   ];
   return fields.map((field) => ({
     path: pathText(name, field.path),

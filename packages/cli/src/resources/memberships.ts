@@ -124,7 +124,11 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
   const lifts = model && (await findLifts(session, model, minions, collection));
   const changes = minions.flatMap(({ master, id, etag, collections: before, warnings }): Change[] => {
-    const after = apply(action, [...(lifts?.get(id) ?? []), ...(model?.collections ?? []), ...before], collection);
+    const after = apply(
+      action,
+      [...(lifts?.get(id) ?? []), ...(model?.collections ?? []), ...before],
+      collection,
+    );
     // Writing a minion unchanged ends the warning that it may lack collections.
     if (etag !== undefined && warnings === undefined && after.join() === before.join()) return [];
     return [{ master, id, etag, before, after }];
@@ -151,11 +155,18 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
 }
 
 /** Returns, by minion, the further collections that lift its stops. */
-async function findLifts(session: Session, model: Model, minions: readonly Target[], added: readonly string[]) {
+async function findLifts(
+  session: Session,
+  model: Model,
+  minions: readonly Target[],
+  added: readonly string[],
+) {
   const lifts = new Map<string, string[]>();
   for (const minion of minions) {
     const named = apply('add', [...model.collections, ...minion.collections], added);
-    const { collections, warnings } = await withinRate(session, () => liftStops(session.api(), model, minion, named));
+    const { collections, warnings } = await withinRate(session, () =>
+      liftStops(session.api(), model, minion, named),
+    );
     for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
     lifts.set(minion.id, collections);
   }

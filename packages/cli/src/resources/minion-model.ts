@@ -55,6 +55,8 @@ async function readScope(api: Api, scope: string, cursor?: string): Promise<Pill
 function secretsOf({ name, outline, is_secret }: PillarView): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
   return markersIn(outline)
-    .filter(({ tag, marker }) => (tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag)))
+    .filter(({ tag, marker }) =>
+      tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag),
+    )
     .map(({ path }) => showPath(path, name));
 }

@@ -26,16 +26,23 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
   for (const { name, reasons } of stops) {
     const needed = await findLifting(api, model, minion, name);
     if (needed.length === 0) found.warnings.push(...reasons.map((reason) => `${minion.id}: ${reason}`));
-    else if (!mayCopy) found.warnings.push(`${minion.id} has sent no grains yet, so run this again if its first request is stopped`);
+    else if (!mayCopy)
+      found.warnings.push(
+        `${minion.id} has sent no grains yet, so run this again if its first request is stopped`,
+      );
     if (needed.length === 0 || !mayCopy) continue;
     if (await mayBePersonal(api, model, needed)) {
       const step = `If it is shared, add ${needed.map((id) => `--collection ${id}`).join(' ')}`;
-      found.warnings.push(`${minion.id} is not placed, because it would get a secret that only ${model.id} has. ${step}`);
+      found.warnings.push(
+        `${minion.id} is not placed, because it would get a secret that only ${model.id} has. ${step}`,
+      );
     } else found.collections.push(...needed);
   }
   found.collections = model.byRule.filter((id) => found.collections.includes(id));
   if (found.collections.length > 0)
-    found.warnings.push(`${minion.id} stays in these collections even if its grains change: ${found.collections.join(', ')}`);
+    found.warnings.push(
+      `${minion.id} stays in these collections even if its grains change: ${found.collections.join(', ')}`,
+    );
   return found;
 }
 
@@ -51,9 +58,12 @@ async function readStops(api: Api, { master }: Model, { id }: Minion, collection
 async function findLifting(api: Api, model: Model, minion: Minion, stop: string): Promise<string[]> {
   const ofFiles: string[] = [];
   for (const id of model.byRule.filter((one) => one.startsWith(`${model.master}.sls.`)))
-    if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(OF_ONE_HOST)) ofFiles.push(id);
+    if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(OF_ONE_HOST))
+      ofFiles.push(id);
   const { pillars } = await readGrants(api, ofFiles);
-  const lifting = pillars.filter(({ name, outline }) => name === stop && outline === true).map(({ tgt_id }) => tgt_id);
+  const lifting = pillars
+    .filter(({ name, outline }) => name === stop && outline === true)
+    .map(({ tgt_id }) => tgt_id);
   if (stop !== `${STOP}/top` || lifting.length === 0) return lifting;
   const present = new Set(minion.rule_collections?.map(fileOf));
   return ofFiles.filter((id) => !present.has(fileOf(id)));
@@ -63,7 +73,8 @@ async function findLifting(api: Api, model: Model, minion: Minion, stop: string)
 async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]): Promise<boolean> {
   const isAnyShared = async (some: readonly string[]) => {
     for (const collection of some)
-      if ((await api.call('GET /minions', { query: { master, collection, limit: 2 } })).items.length > 1) return true;
+      if ((await api.call('GET /minions', { query: { master, collection, limit: 2 } })).items.length > 1)
+        return true;
     return false;
   };
   for (const id of ids) {

@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { mayOn } from '../api/rights.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { holderOf, showBriefly, isStop, showField, showFully, toCopied } from '../lib/values.ts';
+import { holderOf, isStop, showBriefly, showField, showFully, toCopied } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 import { CopyButton } from './copy.tsx';
 import { ReplaceField, RotateField } from './field-actions.tsx';
@@ -70,7 +70,11 @@ export function Field({
       {targets.map((target) => (
         <p class="faint">from {target.name === 'colonnade' ? target.path : linkTarget(target)}</p>
       ))}
-      {fault !== undefined && <p class="alarm">{isStop(marker) ? 'Stopped' : 'Broken'}: {fault}.</p>}
+      {fault !== undefined && (
+        <p class="alarm">
+          {isStop(marker) ? 'Stopped' : 'Broken'}: {fault}.
+        </p>
+      )}
       {isChanging && tag === '!sealed' && (
         <ReplaceField pid={pid} field={field} marker={marker} onClose={onClose} />
       )}

@@ -2,11 +2,11 @@ import {
   ColonnadeError,
   ENC_MARKER,
   isSaltControlName,
+  isStopName,
   isWholeSecret,
   LIMITS,
   readOutline,
   STOP,
-  isStopName,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { kindOf } from '@colonnade/policies/kinds';
@@ -99,7 +99,10 @@ export type Resolver = {
 };
 
 export function faultError({ name, path, reason }: Fault): ColonnadeError {
-  return new ColonnadeError('value_invalid', isStopName(name) ? reason : `${showPath(path, name)}: ${reason}`);
+  return new ColonnadeError(
+    'value_invalid',
+    isStopName(name) ? reason : `${showPath(path, name)}: ${reason}`,
+  );
 }
 
 /** A part of an outline with its markers resolved. */

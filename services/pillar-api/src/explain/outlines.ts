@@ -1,4 +1,11 @@
-import { ColonnadeError, type Explained, isStopName, LIMITS, MERGE_OPTIONS, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type Explained,
+  isStopName,
+  LIMITS,
+  MERGE_OPTIONS,
+  readOutline,
+} from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import {
   createResolver,

@@ -31,7 +31,6 @@ import { findMastersWithStops } from '../minions/unplaced.ts';
 export type Stopped = { minion: string; reason: string; isPartial: boolean };
 type Basis = Awaited<ReturnType<typeof readBasis>>;
 
-
 /** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
 export function watchStopped({ store }: { store: EstateStore }): () => Promise<Stopped[]> {
   let last: { clock: Clock; basis: Basis; stopped: Stopped[] } | undefined;
@@ -64,7 +63,9 @@ async function readBasis(view: EstateView) {
   const collections = await view.listCollections();
   const scopes = [BASE_ENV, ...collections.map(({ id, owner }) => collectionEnv(id, owner))];
   const pick = async (which: { name: string[] } | { isSecret: true }) =>
-    (await Array.fromAsync(inPieces(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...which }))).flat();
+    (
+      await Array.fromAsync(inPieces(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...which }))
+    ).flat();
   const stops = (await pick({ isSecret: true })).filter(({ name }) => isStopName(name));
   const required = stops.flatMap(stopsIn).flatMap(({ keys }) => keys[1] ?? []);
   const names = [...new Set([MERGE_OPTIONS, ...stops.map(({ name }) => name), ...required])];
@@ -76,7 +77,11 @@ async function readBasis(view: EstateView) {
 
 const treeOf = oncePerList((all) => createCollectionTree(all));
 
-async function findStopped(view: EstateView, { names, shared }: Basis, keys: readonly string[]): Promise<Stopped[]> {
+async function findStopped(
+  view: EstateView,
+  { names, shared }: Basis,
+  keys: readonly string[],
+): Promise<Stopped[]> {
   const minions = [...(await view.pickMinions(keys)).values()].filter((one) => one !== undefined);
   const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
   const own = byScope(await view.pickPillars({ pillarenv, name: names }));

@@ -33,7 +33,8 @@ async function readMarked(store: Store, master?: string): Promise<{ ids: string[
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
-    if (!withStops.includes(id) && (await store.hasMinion({ masters: [id], inEach: [ids] }))) masters.push(id);
+    if (!withStops.includes(id) && (await store.hasMinion({ masters: [id], inEach: [ids] })))
+      masters.push(id);
   return { ids, masters };
 }
 
@@ -83,9 +84,7 @@ export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ wa
     const named = [...keys].sort().join(', ');
     const who = quantity(keys.size, 'new minion is', 'new minions are');
     return {
-      warnings: [
-        `${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}. ${advise('MASTER', 'ID')}`,
-      ],
+      warnings: [`${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}. ${advise('MASTER', 'ID')}`],
     };
   };
   return shareRun(() =>

@@ -27,7 +27,7 @@ class Earlier:
         self._master = master = options["master"]
         self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS}
         of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
-        prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop"))
+        prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop", "stop"))
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
         self.collections = {key: one for key, one in found.items() if key.startswith(prefixes) or of_target.match(key)}
         ruled = [one for one in self.collections.values() if one.get("rule")]

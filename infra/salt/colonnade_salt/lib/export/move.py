@@ -29,7 +29,15 @@ from .estate import Estate
 from .facts import grains_used
 from .known_secrets import KnownSecrets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
-from .notices import advise_on_new_hosts, advise_on_stops, find_frozen, find_kept_rules, find_notices, find_unproved, list_frozen
+from .notices import (
+    advise_on_new_hosts,
+    advise_on_stops,
+    find_frozen,
+    find_kept_rules,
+    find_notices,
+    find_unproved,
+    list_frozen,
+)
 from .own_files import rule_own_files
 from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
@@ -131,11 +139,11 @@ def export_estate(opts, token_file, **arguments):
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(failed("Nothing was imported.", [problem]))
-    stops, stop_records = Stops(plan, estate, earlier.names), []
+    stops, stop_records = Stops(plan, estate, earlier.names, choices.partial), []
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof)
-        stop_records = list(stops.records(choices.partial))
+        stop_records = list(stops.records())
     records = list(_records(estate, plan, options, earlier))
     lines = ((line, one) for line, one in enumerate(records, 1) if one["kind"] == "pillar")
     pillars = {line: pillars[scope_of(one), one["name"]] for line, one in lines}

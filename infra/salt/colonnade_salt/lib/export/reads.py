@@ -68,7 +68,9 @@ def find_reads(reader: GrainReader, render: Callable, start: dict, samples: list
     try:
         for grains in map(json.loads, samples):
             names = {path[0] for path in reader.reads}
-            if not any(all(repr(one.get(name, ...)) == repr(grains.get(name, ...)) for name in names) for one in rendered):
+            if not any(
+                all(repr(one.get(name, ...)) == repr(grains.get(name, ...)) for name in names) for one in rendered
+            ):
                 render({**others, **grains, "id": MADE_UP_ID}, False)
                 rendered.append(grains)
             if len(rendered) > MAX_CASES:
@@ -110,7 +112,9 @@ def _read_by(node: nodes.Node) -> tuple[tuple, list[nodes.Node]]:
     if isinstance(node, nodes.Call) and isinstance(node.node, nodes.Getattr) and node.node.attr == "get" and node.args:
         parent, key, rest = node.node.node, _text(node.args[0]), _arguments(node)
     elif isinstance(node, nodes.Compare) and [one.op for one in node.ops] in (["in"], ["notin"]):
-        return _read_by(nodes.Getitem(node.ops[0].expr, node.expr, "load")) if _is_grains(node.ops[0].expr) else ((), [])
+        return (
+            _read_by(nodes.Getitem(node.ops[0].expr, node.expr, "load")) if _is_grains(node.ops[0].expr) else ((), [])
+        )
     elif isinstance(node, (nodes.Getattr, nodes.Getitem)):
         parent, key = node.node, key_of(node) or ""
     else:

@@ -15,7 +15,7 @@ from .crowding import ROOM
 from .estate import Estate
 from .layers import Layer
 from .naming import Names
-from .plan import Plan
+from .plan import MAX_COLLECTIONS, Plan
 from .values import slug
 
 # Colonnade recognizes an export that has stops by this empty collection, whose name remembers ``partial``.
@@ -31,8 +31,10 @@ def stop_of(message: str, unless: str = "") -> dict:
 class Stops:
     """Adds the stops to a finished plan. ``lines`` describes them for the preview."""
 
-    def __init__(self, plan: Plan, estate: Estate, names: Names) -> None:
-        self._plan, self._estate, self._names = plan, estate, names
+    def __init__(self, plan: Plan, estate: Estate, names: Names, is_partial: bool) -> None:
+        self._plan, self._estate, self._names, self._is_partial = plan, estate, names, is_partial
+        # Past the limit, a minion loses the collections with the last ids. A hidden stop must not displace a file.
+        self._prefix = "stop" if is_partial and len(plan.collections) > MAX_COLLECTIONS else "00-stop"
         self._by_rule: dict[str, Collection] = {}
         self._like = f"colonnade minion add {plan.master} MINION --like OTHER"
         self.lines: list[str] = []
@@ -68,9 +70,9 @@ class Stops:
             base.name += NOT_PROVED
         return base
 
-    def records(self, is_partial: bool) -> Iterator[dict]:
-        """With ``is_partial`` the stops are hidden, so they fail nothing, but ``health`` still names their minions."""
-        master = self._plan.master
+    def records(self) -> Iterator[dict]:
+        """With ``partial``, the stops are hidden, so they fail nothing, but ``health`` still names their minions."""
+        master, is_partial = self._plan.master, self._is_partial
         yield {"kind": "collection", "id": f"{master}.{MARKER}", "name": TITLES[is_partial], "rule": None}
         for one in self._plan.collections.values():
             for name, outline in one.stops.items():
@@ -96,7 +98,7 @@ class Stops:
         """Stops with the same rule share a collection. Its id sorts early, so that the files' collections win."""
         rule = rules.rule_to_store(rules.for_master(self._plan.master, *filter(None, parts)), None)
         if (key := repr(rule)) not in self._by_rule:
-            wanted = f"{self._plan.master}.00-stop.{slug(label, '.', 48)}"
+            wanted = f"{self._plan.master}.{self._prefix}.{slug(label, '.', 48)}"
             self._by_rule[key] = self._plan.add(wanted, f"Stop for {label}", self._estate.selected(rule), rule)
         return self._by_rule[key]
 
@@ -144,7 +146,9 @@ class Stops:
         one.stops[f"{stop_name(layer.label)}/fails"] = stop_of(why)
         self.lines.append(f"{layer.name}: is missing")
 
-    def _stop_failures(self, file: str, label: str, target: dict | None, failures: list[list[dict]], lifting: list[Collection]) -> None:
+    def _stop_failures(
+        self, file: str, label: str, target: dict | None, failures: list[list[dict]], lifting: list[Collection]
+    ) -> None:
         name, read = f"{stop_name(label)}/fails", set()
         for conditions in failures:
             grains = rules.grains_in(rules.for_master("", *conditions)) or {"id"}

@@ -11,7 +11,7 @@ from .values import REMOVE, leaves
 
 
 def supports_stops(master: str, preview: Callable[[list[dict]], dict]) -> bool:
-    """An earlier pillar-api warns that a list has no length, and a later one refuses a stop while such a service runs."""
+    """An earlier pillar-api warns that the field is missing, and a later one refuses stops during an upgrade."""
     probe, field = f"{master}.00-probe", f"properties.probe.{LENGTH}"
     lift = {"name": stop_name("probe"), "outline": LIFT, "hidden": True}
     records = [

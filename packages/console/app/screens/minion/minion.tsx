@@ -1,11 +1,11 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
-import { isStop } from '../../lib/values.ts';
 import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
+import { isStop } from '../../lib/values.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Memberships } from '../minions/memberships.tsx';
@@ -104,12 +104,15 @@ function Broken({ rows }: { rows: readonly KeyRow[] }) {
   const broken = rows.flatMap(({ name, shown }) =>
     shown?.hidden
       ? []
-      : (shown?.fields ?? []).filter(({ fault }) => fault !== undefined).map(({ path, marker }) => ({ name, path, marker })),
+      : (shown?.fields ?? [])
+          .filter(({ fault }) => fault !== undefined)
+          .map(({ path, marker }) => ({ name, path, marker })),
   );
   if (broken.length === 0) return null;
   return (
     <p class="alarm" role="alert">
-      <b>With these values, the minion gets no pillar.</b> {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
+      <b>With these values, the minion gets no pillar.</b>{' '}
+      {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
       {broken.slice(0, BROKEN_SHOWN).map(({ name, path }) => (
         <>
           <a class="mono" href={linkTo(address.value.path, { ...address.value.query, key: name })}>
