@@ -210,7 +210,8 @@ class Stops(unittest.TestCase):
         self.assertNotIn("frozen", report)
 
     def test_an_estate_of_release_0_5_changes_only_when_it_is_restructured(self):
-        files = {**VPN, **STAGES, "top.sls": "base: {'*': [a], 'web*': [app], 'vpn*': [wg]}"}
+        files = {**VPN, **STAGES, "top.sls": "base: {'*': [a], 'web*': [app, tier], 'vpn*': [wg]}"}
+        files["tier.sls"] = "tier: {{ 1 if grains.stage | lower == 'prod' else 2 }}"
         master = master_of(files, {**WEB, "vpn1": PROD})
         master.export_with_release("0.5")
         before = master.state()

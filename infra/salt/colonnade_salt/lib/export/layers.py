@@ -65,7 +65,7 @@ class Layer:
         """Whether the file may give a host values that are meant for no other."""
         ids = {word for _, text, _ in self.targets for word in re.split(r"[\s,@:]", text)}
         is_named = any(
-            minion in ids and not self.is_templated or _is_named_after(self, minion) for minion in self.members
+            (minion in ids and not self.is_templated) or _is_named_after(self, minion) for minion in self.members
         )
         return self.divisions is None or bool(self.grains & IDENTIFYING) or is_named
 

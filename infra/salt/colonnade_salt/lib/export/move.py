@@ -246,7 +246,7 @@ def _prove(opts, sources, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
     strategy = _strategy_of(opts)
     how = {"survey": survey_grains(list(estate.grains.values()), sent), "strategy": strategy}, choices
-    [top_proof] = run_proofs(estate, opts, [task_of(estate)], *how)
+    [top_proof] = _run_proofs(estate, opts, [task_of(estate)], *how)
     if estate.errors:
         return [], None
     if estate.samples:
@@ -258,7 +258,7 @@ def _prove(opts, sources, estate, choices, sent):
     groups = opts.get("nodegroups") or {}
     nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
     layers = find_layers(estate, top_proof, nodegroups, sent)
-    proofs = run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
+    proofs = _run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
     if estate.errors:
         return [], None
     for layer, proof in zip(layers, proofs, strict=True):
@@ -266,6 +266,14 @@ def _prove(opts, sources, estate, choices, sent):
     rule_own_files(layers, estate, strategy)
     doubt_merges(layers, estate, strategy)
     return layers, top_proof
+
+
+def _run_proofs(estate: Estate, *arguments: object) -> list[dict]:
+    """An estate without stops has no samples. It keeps the structure that the proofs of release 0.5 gave it."""
+    proofs = run_proofs(estate, *arguments)
+    for proof in (one for one in proofs if one.get("is_new_idiom") and not estate.samples):
+        proof.update(doubt=(1, "gets rules only with restructure=True"), cells=())
+    return proofs
 
 
 def _words_of(group):
@@ -300,7 +308,7 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
     """Return the plan, its pillars by scope and name, and warnings if it keeps per-target collections."""
     # A secret cannot hold a reference, and only a plan shows what is secret.
     limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
-    _keep_named_members(layers, top_proof, earlier.names, options["master"])
+    _keep_named_members(layers, earlier.names, options["master"])
     while True:
         plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), {}
         if earlier.of_targets:
@@ -328,11 +336,9 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         limits = stricter
 
 
-def _keep_named_members(layers, top_proof, names, master):
+def _keep_named_members(layers, names, master):
     """A file whose members an earlier release listed by name gets its rule only with ``restructure``."""
-    for layer in (one for one in layers if not names.has_stops and one.rule and not one.is_own):
-        if not (names.is_outdated or layer.proof.get("is_new_idiom") or top_proof.get("is_new_idiom")):
-            continue
+    for layer in (one for one in layers if names.is_outdated and one.rule and not one.is_own):
         earlier = names.of_file(master, layer.label)
         if not any(map(names.rules.get, earlier)) and (earlier or is_shared_by_name(layer, names, master)):
             layer.distrust("keeps its earlier members until restructure=True")

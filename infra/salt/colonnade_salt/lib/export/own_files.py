@@ -13,7 +13,9 @@ def rule_own_files(layers: list[Layer], estate: Estate, strategy: str) -> None:
     """A minion's own pillars ignore its grains, so a file that grains affect gets a rule or counts as frozen."""
     entangled = set(find_entangled(layers, strategy))
     for layer in (one for one in layers if one.is_own):
-        reads = layer.grains | (grains_in(layer.rule) if layer.rule else set())
+        # Without a grain that the top file requires, the minion is stopped anyway.
+        parts = layer.rule.get("all", [layer.rule]) if layer.rule else []
+        reads = layer.grains.union(*(grains_in(part) for part in parts if part.get("op") != "exists"))
         layer.is_frozen = "doubt" in layer.proof or bool(reads - {"id"}) or layer in entangled
     for layer in [one for one in layers if one.is_frozen and one.target and estate.samples][:_MOST_RULED]:
         layer.is_own, layer.is_frozen, layer.was_own = False, False, True

@@ -35,3 +35,12 @@ test('like and a default strategy wait for the last merger of 0.4.0, and its own
   abilities.push('matching');
   await check([like, create(MERGE_OPTIONS, value)]);
 });
+
+test('a new stop is refused while a service of release 0.5 is running', async () => {
+  const abilities = ['markers', 'matching'];
+  const check = createSyntaxCheck({ listServices: async () => [{ name: 'pillar-api', abilities }] as never });
+  const records = [{ kind: 'pillar', after: { name: 'colonnade_stop/app', value: true } }] as never;
+  await assert.rejects(check(records), { code: 'conflict' });
+  abilities.push('stops');
+  await check(records);
+});
