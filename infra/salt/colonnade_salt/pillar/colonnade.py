@@ -468,7 +468,7 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if not is_text(minion_id) or not is_text(pillarenv):
         raise ColonnadeError("bad_request", "the minion id and pillarenv must be non-empty strings")
     request = {
-        "event": "master_get_pillar_data",
+        "event": conf.get("event", "master_get_pillar_data"),
         "master": conf["master"],
         "minion_id": minion_id,
         "pillarenv": pillarenv,

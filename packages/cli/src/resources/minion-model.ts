@@ -1,7 +1,8 @@
-import type { Api } from '@colonnade/api-client';
-import { isStopName, LIMITS, minionEnv, type PillarView, STOPS_MARKER } from '@colonnade/contracts';
+import type { Answer, Api } from '@colonnade/api-client';
+import { isStopName, LIMITS, minionEnv, STOPS_MARKER } from '@colonnade/contracts';
 import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
 
+export type Pillar = Answer<'POST /pillars/search'>['items'][number];
 export type Model = Awaited<ReturnType<typeof readModel>>;
 
 /**
@@ -35,7 +36,7 @@ export async function readModel(api: Api, master: string, id: string) {
 
 /** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
 export async function readGrants(api: Api, collections: readonly string[]) {
-  const pillars: PillarView[] = [];
+  const pillars: Pillar[] = [];
   const ids = new Set(collections);
   // The loop also visits the parents that are added along the way.
   for (const id of ids) {
@@ -46,13 +47,13 @@ export async function readGrants(api: Api, collections: readonly string[]) {
   return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };
 }
 
-async function readScope(api: Api, scope: string, cursor?: string): Promise<PillarView[]> {
+async function readScope(api: Api, scope: string, cursor?: string): Promise<Pillar[]> {
   const body = { scopes: [scope], limit: BigInt(LIMITS.pageRows), ...(cursor && { cursor }) };
   const { items, next_cursor: next } = await api.call('POST /pillars/search', { body });
   return next ? [...items, ...(await readScope(api, scope, next))] : items;
 }
 
-function secretsOf({ name, outline, is_secret }: PillarView): string[] {
+function secretsOf({ name, outline, is_secret }: Pillar): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
   return markersIn(outline)
     .filter(({ tag, marker }) =>

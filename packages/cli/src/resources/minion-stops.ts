@@ -1,7 +1,7 @@
 // The part of `minion add --like` that deals with the stops of an export.
 import type { Api } from '@colonnade/api-client';
 import { isStopName, STOP } from '@colonnade/contracts';
-import { type Model, readGrants } from './minion-model.ts';
+import { type Model, type Pillar, readGrants } from './minion-model.ts';
 
 /** How the export ends the name of a collection that holds a single host's file. */
 const OF_ONE_HOST = ' (one host)';
@@ -54,13 +54,22 @@ async function readStops(api: Api, { master }: Model, { id }: Minion, collection
     .filter(({ name, reasons }) => isStopName(name) && reasons.length > 0);
 }
 
-/** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
-async function findLifting(api: Api, model: Model, minion: Minion, stop: string): Promise<string[]> {
+/** Every minion and every stop of one command needs the same collections. */
+const filesOf = new WeakMap<Model, { ofFiles: string[]; pillars: Pillar[] }>();
+
+async function readFiles(api: Api, model: Model) {
   const ofFiles: string[] = [];
   for (const id of model.byRule.filter((one) => one.startsWith(`${model.master}.sls.`)))
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(OF_ONE_HOST))
       ofFiles.push(id);
   const { pillars } = await readGrants(api, ofFiles);
+  filesOf.set(model, { ofFiles, pillars });
+  return { ofFiles, pillars };
+}
+
+/** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
+async function findLifting(api: Api, model: Model, minion: Minion, stop: string): Promise<string[]> {
+  const { ofFiles, pillars } = filesOf.get(model) ?? (await readFiles(api, model));
   const lifting = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);
@@ -73,7 +82,7 @@ async function findLifting(api: Api, model: Model, minion: Minion, stop: string)
 async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]): Promise<boolean> {
   const isAnyShared = async (some: readonly string[]) => {
     for (const collection of some)
-      if ((await api.call('GET /minions', { query: { master, collection, limit: 2 } })).items.length > 1)
+      if ((await api.call('GET /minions', { query: { master, collection, limit: '2' } })).items.length > 1)
         return true;
     return false;
   };

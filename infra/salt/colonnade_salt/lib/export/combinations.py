@@ -2,6 +2,7 @@
 
 import dataclasses
 from collections.abc import Collection, Iterable, Iterator
+from typing import Any
 
 from . import rules
 from .cases import MAX_CASES
@@ -16,7 +17,7 @@ _LONGEST_VALUE = 255
 @dataclasses.dataclass
 class Combination:
     label: str
-    conditions: list[dict]
+    conditions: list[dict[str, Any]]
     members: list[str]
 
 
@@ -28,15 +29,17 @@ class Combinations:
     found: list[Combination]
 
     @property
-    def choices(self) -> tuple:
+    def choices(self) -> tuple[Any, ...]:
         return (*range(len(self.found)), OTHER)
 
-    def condition(self, chosen: Collection) -> tuple[str, dict]:
+    def condition(self, chosen: Collection[Any]) -> tuple[str, dict[str, Any]]:
         some = [self.found[at] for at in chosen if at != OTHER]
         return "", rules.joined("any", [rules.joined("all", one.conditions) for one in some])
 
 
-def find_combinations(reads: Iterable | None, results: dict, estate: Estate, target: dict) -> Combinations | None:
+def find_combinations(
+    reads: Iterable[list[str]] | None, results: dict[str, Any], estate: Estate, target: dict[str, Any]
+) -> Combinations | None:
     """Return None unless exact rules on these paths explain the ``results`` of today's minions."""
     paths = sorted(map(tuple, reads or ()))
     if reads is None or not results or any(path[0] in IDENTIFYING for path in paths):
@@ -64,7 +67,7 @@ def find_combinations(reads: Iterable | None, results: dict, estate: Estate, tar
     return Combinations(sorted({path[0] for path in paths}), [found[key] for key in sorted(found)])
 
 
-def _place(grains: object, path: tuple) -> tuple[tuple, object]:
+def _place(grains: object, path: tuple[Any, ...]) -> tuple[tuple[Any, ...], object]:
     """Follow the path as far as there are mappings. A missing value is an ellipsis."""
     for at, key in enumerate(path):
         if not isinstance(grains, dict):
@@ -73,7 +76,7 @@ def _place(grains: object, path: tuple) -> tuple[tuple, object]:
     return path, grains
 
 
-def _conditions(path: tuple, value: object) -> Iterator[dict]:
+def _conditions(path: tuple[Any, ...], value: object) -> Iterator[dict[str, Any]]:
     field = rules.GRAINS + ".".join(path)
     if value is ...:
         # An empty list counts as absent too, but it has a length.
@@ -88,6 +91,6 @@ def _conditions(path: tuple, value: object) -> Iterator[dict]:
         raise rules.NoRule
 
 
-def _label(path: tuple, value: object) -> str:
+def _label(path: tuple[Any, ...], value: object) -> str:
     words = ["no", *path] if value is ... else [*path, *(value if isinstance(value, list) else [value])]
     return "-".join(map(str, words))

@@ -3,6 +3,7 @@
 import itertools
 import json
 from collections.abc import Iterable
+from typing import Any
 
 from ..inventory import as_list
 from ..outline import write_key, write_path
@@ -18,9 +19,11 @@ from .values import host_of, keys_of, leaves, slug
 _LOOPBACK = ("127.0.0.1", "::1")
 
 
-def find_personal(layers: list[Layer], plan: Plan, pillars: dict[tuple, Pillar], estate: Estate) -> set[tuple]:
+def find_personal(
+    layers: list[Layer], plan: Plan, pillars: dict[tuple[Any, ...], Pillar], estate: Estate
+) -> set[tuple[Any, ...]]:
     """Return pairs of a file and a path whose secret or address may belong to the only member of a collection."""
-    found: set[tuple] = set()
+    found: set[tuple[Any, ...]] = set()
     for layer in (one for one in layers if one.doubt and one.may_be_personal):
         for one in (one for one in plan.of_file[layer.file] if len(one.members) == 1):
             [grains] = (estate.grains[minion] for minion in one.members)
@@ -37,7 +40,7 @@ def require_own_secrets(stops: Stops, layers: list[Layer], plan: Plan, pillars: 
     """Add a stop for the secrets of frozen files that are stored on each minion."""
     own = {(one.scope[1], one.name): one for one in pillars if one.scope[0] == "minion" and one.reasons}
     for layer in (one for one in layers if one.doubt and not one.is_own):
-        groups: dict[tuple, list[str]] = {}
+        groups: dict[tuple[Any, ...], list[str]] = {}
         for minion, values in layer.members.items():
             found = (_paths(own[minion, name], text) for name, text in values.items() if (minion, name) in own)
             groups.setdefault(tuple(sorted(set().union(*found))), []).append(minion)
@@ -55,7 +58,7 @@ def require_own_secrets(stops: Stops, layers: list[Layer], plan: Plan, pillars: 
             stops.lines.append(f"{layer.name}: a host without its own {', '.join(needed)}")
 
 
-def _stops_for(layer: Layer, paths: Iterable[str]) -> list[dict]:
+def _stops_for(layer: Layer, paths: Iterable[str]) -> list[dict[str, Any]]:
     why = f"{layer.name} gives each minion a secret of its own. Set it on this minion with colonnade pillar set"
     return [stop_of(why, path) for path in paths]
 
@@ -67,7 +70,7 @@ def _paths(pillar: Pillar, text: str) -> set[str]:
     return {write_path((path[0], *_shared_part(pillar, path, host))) for path in paths}
 
 
-def _shared_part(pillar: Pillar, path: tuple, host: str) -> Iterable[str]:
+def _shared_part(pillar: Pillar, path: tuple[Any, ...], host: str) -> Iterable[str]:
     """Return the keys below the name, up to a list position, a key with the host's name, or a whole secret."""
     keys = () if pillar.is_whole else path[1:]
     return itertools.takewhile(lambda key: isinstance(key, str) and not (host and host in key), keys)

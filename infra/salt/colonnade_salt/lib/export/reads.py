@@ -7,6 +7,7 @@ Such a file may compute whatever it likes, because it is only rendered with valu
 import json
 import re
 from collections.abc import Callable, Collection, Iterator
+from typing import Any
 
 import jinja2
 import jinja2.filters
@@ -42,28 +43,32 @@ class GrainReader(Reader):
 
     def __init__(self, sent: Collection[str]) -> None:
         super().__init__(is_top=False)
-        self.reads: set[tuple] = set()
+        self.reads: set[tuple[Any, ...]] = set()
         self.allowed = set(sent) - IDENTIFYING
 
-    def compiled(self, environment: jinja2.Environment, source: str, filename: str | None, run: Callable) -> object:
+    def compiled(
+        self, environment: jinja2.Environment, source: str, filename: str | None, run: Callable[..., Any]
+    ) -> object:
         if (key := (self.path, filename, source)) not in self._codes:
             tree = environment.parse(source)
             self.reads.update(_reads(tree, environment.globals))
             if any(path[0] not in self.allowed for path in self.reads):
                 raise Unproved(_MORE)
-            self._programs[self.path].append(Template(filename or self.path, tree, True))
+            self._programs[self.path].append(Template(filename or str(self.path), tree, True))
             self._codes[key] = run(source)
         return self._codes[key]
 
 
-def find_reads(reader: GrainReader, render: Callable, start: dict, samples: list[str]) -> list[tuple] | None:
+def find_reads(
+    reader: GrainReader, render: Callable[..., Any], start: dict[str, Any], samples: list[str]
+) -> list[tuple[Any, ...]] | None:
     """
     Return the paths, or None if the file depends on more. ``samples`` has the grains of today's members, as JSON.
 
     A branch may import other templates, so each combination of the values that were read is rendered once.
     """
     others = {name: value for name, value in start.items() if name not in reader.allowed}
-    rendered: list[dict] = []
+    rendered: list[dict[str, Any]] = []
     reading.append(reader)
     try:
         for grains in map(json.loads, samples):
@@ -82,7 +87,7 @@ def find_reads(reader: GrainReader, render: Callable, start: dict, samples: list
     return sorted(reader.reads)
 
 
-def _reads(node: nodes.Node, context: Collection[str]) -> Iterator[tuple]:
+def _reads(node: nodes.Node, context: Collection[str]) -> Iterator[tuple[Any, ...]]:
     path, children = _read_by(node)
     if path:
         yield path
@@ -104,7 +109,7 @@ def _is_impure(node: nodes.Node, context: Collection[str]) -> bool:
     return False
 
 
-def _read_by(node: nodes.Node) -> tuple[tuple, list[nodes.Node]]:
+def _read_by(node: nodes.Node) -> tuple[tuple[Any, ...], list[nodes.Node]]:
     """Return the path of the grain that the node reads, or an empty one, and the arguments that remain to be read."""
     if isinstance(node, nodes.Call) and salt_function(node):
         return _read_by_function(node), _arguments(node)
@@ -125,7 +130,7 @@ def _read_by(node: nodes.Node) -> tuple[tuple, list[nodes.Node]]:
     return ((*path, key), before + rest) if _is_key(key) and (path or _is_grains(parent)) else ((), [])
 
 
-def _read_by_function(call: nodes.Call) -> tuple:
+def _read_by_function(call: nodes.Call) -> tuple[Any, ...]:
     name, named = salt_function(call), {one.key: one.value for one in call.kwargs}
     if name == "grains.filter_by":
         keys = _text(call.args[1] if call.args[1:] else named.get("grain", nodes.Const("os_family"))).split(":")

@@ -7,6 +7,7 @@ message. A hidden pillar with the same name lifts the stop.
 
 import re
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from . import rules
 from .collection import LIFT, NOT_PROVED, STOP, Collection, stop_name
@@ -23,7 +24,7 @@ MARKER, TITLES = "00-stops", {False: "Stops", True: "Stops (off)"}
 _TOP = "top.sls"
 
 
-def stop_of(message: str, unless: str = "") -> dict:
+def stop_of(message: str, unless: str = "") -> dict[str, Any]:
     """``unless`` is a written path. The stop ends when the minion has a value of its own there."""
     return {"!ref": ":".join(filter(None, [STOP, re.sub(r"[\\:'}]", r"\\\g<0>", message), unless]))}
 
@@ -39,7 +40,7 @@ class Stops:
         self._like = f"colonnade minion add {plan.master} MINION --like OTHER"
         self.lines: list[str] = []
 
-    def add(self, layers: list[Layer], top_proof: dict) -> None:
+    def add(self, layers: list[Layer], top_proof: dict[str, Any]) -> None:
         if "doubt" in top_proof:
             self._stop_unplaced(_TOP, "top", None, [self._placed()])
         elif "followed" in top_proof:
@@ -64,13 +65,14 @@ class Stops:
     def base_of(self, layer: Layer) -> Collection:
         """Return the collection that lists all members of a frozen file."""
         wanted = f"{self._plan.master}.sls.{slug(layer.label, '.', 48)}"
-        found = self._plan.of_file[layer.file]
-        if not (base := next((one for one in found if re.fullmatch(rf"{re.escape(wanted)}(-\d+)?", one.id)), None)):
-            found.append(base := self._plan.add(wanted, layer.label, layer.members))
-            base.name += NOT_PROVED
-        return base
+        found: list[Collection] = self._plan.of_file[layer.file]
+        if base := next((one for one in found if re.fullmatch(rf"{re.escape(wanted)}(-\d+)?", one.id)), None):
+            return base
+        found.append(self._plan.add(wanted, layer.label, layer.members))
+        found[-1].name += NOT_PROVED
+        return found[-1]
 
-    def records(self) -> Iterator[dict]:
+    def records(self) -> Iterator[dict[str, Any]]:
         """With ``partial``, the stops are hidden, so they fail nothing, but ``health`` still names their minions."""
         master, is_partial = self._plan.master, self._is_partial
         yield {"kind": "collection", "id": f"{master}.{MARKER}", "name": TITLES[is_partial], "rule": None}
@@ -92,9 +94,10 @@ class Stops:
             rule = self._names.rules[wanted] if self._names.must_keep(wanted) else None
             one = self._plan.add(wanted, f"top{NOT_PROVED}", self._plan.own, rule)
             one.listed = one.members
-        return self._plan.collections[wanted]
+        placed: Collection = self._plan.collections[wanted]
+        return placed
 
-    def _collection(self, label: str, *parts: dict | None) -> Collection:
+    def _collection(self, label: str, *parts: dict[str, Any] | None) -> Collection:
         """Stops with the same rule share a collection. Its id sorts early, so that the files' collections win."""
         rule = rules.rule_to_store(rules.for_master(self._plan.master, *filter(None, parts)), None)
         if (key := repr(rule)) not in self._by_rule:
@@ -103,7 +106,12 @@ class Stops:
         return self._by_rule[key]
 
     def _stop_unplaced(
-        self, file: str, label: str, target: dict | None, lifting: list[Collection], grains: Iterable[str] = ()
+        self,
+        file: str,
+        label: str,
+        target: dict[str, Any] | None,
+        lifting: list[Collection],
+        grains: Iterable[str] = (),
     ) -> None:
         reads = f" reads {_grains(grains)} and" if grains else ""
         why = f"{file}{reads} is not proved, and nobody has placed this minion"
@@ -119,14 +127,14 @@ class Stops:
             self._plan.add(wanted, f"top, {one.label}", one.members, rule).stops[stop_name("top")] = LIFT
         self._stop_others(_TOP, "top", None, followed)
 
-    def _stop_others(self, file: str, label: str, target: dict | None, followed: Combinations) -> None:
+    def _stop_others(self, file: str, label: str, target: dict[str, Any] | None, followed: Combinations) -> None:
         if followed.grains:
             why = f"{file} reads {_grains(followed.grains)}, and no exported minion had the same values"
             step = f"Run {self._like}, extend the rule of a collection of that file, or export again"
             self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
             self.lines.append(f"{file}: new values of {', '.join(followed.grains)}")
 
-    def _stop_top(self, failures: list[list[dict]]) -> None:
+    def _stop_top(self, failures: list[list[dict[str, Any]]]) -> None:
         """A top file that fails for every new id, as it does without a host's file, only needs that host placed."""
         by_id = [one for one in failures if not rules.grains_in(rules.for_master("", *one))]
         if not by_id or len(self._plan.own) > rules.MOST_LISTED:
@@ -147,9 +155,14 @@ class Stops:
         self.lines.append(f"{layer.name}: is missing")
 
     def _stop_failures(
-        self, file: str, label: str, target: dict | None, failures: list[list[dict]], lifting: list[Collection]
+        self,
+        file: str,
+        label: str,
+        target: dict[str, Any] | None,
+        failures: list[list[dict[str, Any]]],
+        lifting: list[Collection],
     ) -> None:
-        name, read = f"{stop_name(label)}/fails", set()
+        name, read = f"{stop_name(label)}/fails", set[str]()
         for conditions in failures:
             grains = rules.grains_in(rules.for_master("", *conditions)) or {"id"}
             one = self._collection(f"{label}.fails", target, *conditions)
