@@ -7,9 +7,10 @@ import sys
 import time
 import unittest
 
+from master import Master, with_names
+
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.pillar import pillar_of
-from master import Master, with_names
 
 SETTINGS = json.load(sys.stdin)
 PROD, DEV, QA = ({"os": "Debian", "stage": stage} for stage in ("prod", "dev", "qa"))
