@@ -1,5 +1,5 @@
 import type { Answer, Api } from '@colonnade/api-client';
-import { isStopName, LIMITS, minionEnv, STOPS_MARKER } from '@colonnade/contracts';
+import { collectionEnv, isStopName, LIMITS, minionEnv, STOPS_MARKER } from '@colonnade/contracts';
 import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
 
 export type Pillar = Answer<'POST /pillars/search'>['items'][number];
@@ -40,9 +40,9 @@ export async function readGrants(api: Api, collections: readonly string[]) {
   const ids = new Set(collections);
   // The loop also visits the parents that are added along the way.
   for (const id of ids) {
-    const { parent_id: parent, pillarenv } = await api.call('GET /collections/:id', { params: { id } });
+    const { parent_id: parent, owner } = await api.call('GET /collections/:id', { params: { id } });
     if (parent) ids.add(parent);
-    pillars.push(...(await readScope(api, pillarenv)));
+    pillars.push(...(await readScope(api, collectionEnv(id, owner))));
   }
   return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };
 }

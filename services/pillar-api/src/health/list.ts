@@ -17,7 +17,6 @@ import { judgeLockedOut } from './locked-out-masters.ts';
 import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
 import { judgeOlderMerges } from './older-merges.ts';
 import { judgeSilentMasters } from './silent-masters.ts';
-import { stoppedMinions } from './stopped-minions.ts';
 import { judgeMasterTokens, judgeTokens } from './token-ends.ts';
 import { unplacedMinions } from './unplaced-minions.ts';
 
@@ -57,7 +56,6 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'disk', part: 'store', needs: ['store'], run: judgeStoreDisk },
   { name: 'outbox', part: 'pillar-api', run: judgeOutbox },
   { name: 'references', needs: ['store'], run: ({ keep }) => keep(trackReferences)() },
-  stoppedMinions,
   { name: 'rejected', part: 'hook-runner', run: ({ fleet }) => fleet && judgeRejected(fleet) },
   { name: 'failed_minions', part: 'masters', run: ({ fleet }) => fleet && judgeFailedMinions(fleet) },
   { name: 'minion_states', run: ({ fleet }) => judgeGap(fleet?.gap) },

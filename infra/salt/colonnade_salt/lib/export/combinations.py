@@ -8,9 +8,13 @@ from . import rules
 from .cases import MAX_CASES
 from .dimensions import OTHER
 from .estate import Estate
-from .reads import IDENTIFYING
 from .values import text_of
 
+# Each host has its own value for these, so no new host would ever match.
+IDENTIFYING = {
+    *("id", "host", "localhost", "nodename", "fqdn", "fqdns", "fqdn_ip4", "fqdn_ip6", "ipv4", "ipv6", "ip_interfaces"),
+    *("ip4_interfaces", "ip6_interfaces", "hwaddr_interfaces", "machine_id", "serialnumber", "server_id", "uuid"),
+}
 _LONGEST_VALUE = 255
 
 

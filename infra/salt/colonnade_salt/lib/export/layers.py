@@ -7,11 +7,10 @@ import json
 import re
 
 from . import rules
-from .combinations import Combinations, find_combinations
+from .combinations import IDENTIFYING, Combinations, find_combinations
 from .dimensions import ABSENT, OTHER, Dimension
 from .estate import Estate
 from .facts import filled
-from .reads import IDENTIFYING
 from .sharing import Division, find_divisions
 from .values import host_of, label_of, text_of
 
@@ -59,6 +58,13 @@ class Layer:
     def grains(self) -> set[str]:
         """The grains that the file is known to read."""
         return {path[0] for path in self.proof["reads"] or ()}
+
+    @property
+    def is_of_one_host(self) -> bool:
+        """Whether the file has a rule, but is meant for a single id, even one that doesn't exist yet."""
+        parts = self.rule.get("all", [self.rule]) if self.rule else []
+        ids = (one.get("values", ()) for one in parts if one.get("field") == "minion_id")
+        return self.was_own or any(len(some) == 1 and _is_named_after(self, *some) for some in ids)
 
     @property
     def may_be_personal(self) -> bool:

@@ -22,6 +22,7 @@ from ..outline import write_path
 from ..pillar import environments
 from ..redis_client import import_redis
 from .cases import survey_grains
+from .combinations import IDENTIFYING
 from .comparison import compare, differing_names
 from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
@@ -42,7 +43,6 @@ from .own_files import rule_own_files
 from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
 from .plan import Limits, Plan, is_shared_by_name
-from .reads import IDENTIFYING
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy

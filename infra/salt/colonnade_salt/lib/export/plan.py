@@ -85,7 +85,7 @@ class Plan:
         for layer in layers:
             layer_id = prefix + (f"{numbers[layer]}-" if layer.rule and layer in ruled else "") + slugs[layer]
             self.of_file[layer.file] = [self._add(one) for one in self._collections_of(layer, layer_id)]
-            for one in self.of_file[layer.file] if layer.was_own else ():
+            for one in self.of_file[layer.file] if self._names.has_stops and layer.is_of_one_host else ():
                 one.name += OF_ONE_HOST
         # Nobody knows which other files an unproved top file lists for a new minion.
         for one in () if is_top_proved else earlier_ids:

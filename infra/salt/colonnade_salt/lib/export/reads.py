@@ -14,17 +14,13 @@ import jinja2.filters
 from jinja2 import nodes
 
 from .cases import MADE_UP_ID, MAX_CASES
+from .combinations import IDENTIFYING
 from .reader import Reader, reading
 from .syntax import CONSTANTS, key_of, salt_function
 from .unproved import TemplateFails, Unproved
 from .uses import Template
 from .values import matches_any
 
-# Each host has its own value for these, so no new host would ever match.
-IDENTIFYING = {
-    *("id", "host", "localhost", "nodename", "fqdn", "fqdns", "fqdn_ip4", "fqdn_ip6", "ipv4", "ipv6", "ip_interfaces"),
-    *("ip4_interfaces", "ip6_interfaces", "hwaddr_interfaces", "machine_id", "serialnumber", "server_id", "uuid"),
-}
 _FILTERS = (
     *(name for name in jinja2.filters.FILTERS if name != "random"),
     *("base64_*", "is_list", "json", "load_*", "md5", "quote", "regex_*", "sequence", "sha[0-9]*", "to_bool", "to_num"),

@@ -58,7 +58,7 @@ class Stops:
                 self._stop_missing(layer)
             elif layer.target and layer.proof.get("failures") and not layer.is_own:
                 # The collections of a lenient file also match some minions for which it fails.
-                lifting = [] if layer.proof["is_lenient"] or layer.was_own else self._plan.of_file[layer.file]
+                lifting = [] if layer.proof["is_lenient"] or layer.is_of_one_host else self._plan.of_file[layer.file]
                 self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
         self._spare_crowded()
 
