@@ -82,7 +82,12 @@ class Master:
         target = {"tgt_type": "minion", "master": self._options["master"], "minion_id": grains["id"]}
         while stop := STOP.search(str((pillar := self.from_colonnade(grains)).get("_errors"))):
             label = stop[1].removesuffix(".sls").removesuffix("/init").replace("/", ".")
-            lift = {**target, "name": f"colonnade_stop/{label}{'/fails' * bool(stop[2])}", "value": True, "hidden": True}
+            lift = {
+                **target,
+                "name": f"colonnade_stop/{label}{'/fails' * bool(stop[2])}",
+                "value": True,
+                "hidden": True,
+            }
             lifts[call_api(self._options, token, "POST", "/pillars", lift, query=FORCE)["pid"]] = stop[1]
         for lift in lifts if grains["id"] in self._tree.today else ():
             call_api(self._options, token, "DELETE", f"/pillars/{lift}", query=FORCE, headers={"If-Match": "*"})
@@ -129,7 +134,10 @@ def violations(master: Master, tree: Tree, grains: dict, report: dict, counts: c
     if "_errors" in given or "top.sls" in frozen:
         return
     # A stopped file that isn't proved gives nothing, so even the pillars that it shares with others can be compared.
-    files, emptied = tree.files(), stopped & {entry["file"] for entry in report["not_proved"]} - frozen - {"f00/init.sls"}
+    files, emptied = (
+        tree.files(),
+        stopped & {entry["file"] for entry in report["not_proved"]} - frozen - {"f00/init.sls"},
+    )
     master.write(dict.fromkeys(emptied, ""))
     wanted = master.from_files(grains)
     master.write({name: files[name] for name in emptied})

@@ -120,9 +120,13 @@ class Generator:
     def _add_host_files(self, files: dict[str, str], expression: str, name_of: Callable[[str], str]) -> None:
         # Salt would read a wildcard in the id as a glob for files.
         self._tree.future.pop("w?b1", None)
-        files["top.sls"] += f"  '{{{{ grains.id }}}}':\n    - ignore_missing: true\n    - hosts.{{{{ {expression} }}}}\n"
+        files["top.sls"] += (
+            f"  '{{{{ grains.id }}}}':\n    - ignore_missing: true\n    - hosts.{{{{ {expression} }}}}\n"
+        )
         for at, minion in enumerate([*self._tree.today][:2] + [*self._tree.future][:2]):
-            files[f"hosts/{name_of(minion).replace('.', '/')}.sls"] = f"own: {{at: {at}}}\n{self._dice.choice(forms.OF_HOSTS)}\n"
+            files[f"hosts/{name_of(minion).replace('.', '/')}.sls"] = (
+                f"own: {{at: {at}}}\n{self._dice.choice(forms.OF_HOSTS)}\n"
+            )
 
     def _changed(self, grains: dict, others: list[dict]) -> dict:
         other = self._dice.choice([one for one in others if one is not grains])

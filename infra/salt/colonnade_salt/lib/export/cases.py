@@ -106,7 +106,9 @@ def find_cases(uses: dict, survey: dict, start: dict) -> tuple[list[Dimension], 
 def has_new_idiom(uses: dict[tuple, Use], dimensions: list[Dimension]) -> bool:
     """Whether release 0.5 left a file with these uses unproved, so that its estates list the members by name."""
     has_patterns = any(one.op and one.path != ID for one in dimensions)
-    return has_patterns or any(one.is_indirect or one.is_text or one.is_condition or one.is_probed for one in uses.values())
+    return has_patterns or any(
+        one.is_indirect or one.is_text or one.is_condition or one.is_probed for one in uses.values()
+    )
 
 
 def set_grain(grains: dict, path: tuple, value: object) -> None:

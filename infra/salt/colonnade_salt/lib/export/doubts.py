@@ -21,7 +21,10 @@ _MAPPING = "{}"
 
 def doubt_merges(layers: list[Layer], estate: Estate, strategy: str) -> None:
     """Distrust each file whose effect depends on other files in a way that collections cannot reproduce."""
-    by_file, ends = {layer.file: layer for layer in layers}, functools.cache(lambda layer: _ends(_cells(layer), strategy))
+    by_file, ends = (
+        {layer.file: layer for layer in layers},
+        functools.cache(lambda layer: _ends(_cells(layer), strategy)),
+    )
     has_trees = any(minion["trees"][1:] for minion in estate.minions.values())
 
     def conflicts(one: Layer, other: Layer) -> set[tuple]:
