@@ -7,9 +7,10 @@ import sys
 import time
 import unittest
 
+from master import Master, with_names
+
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.pillar import pillar_of
-from master import Master, with_names
 
 SETTINGS = json.load(sys.stdin)
 PROD, DEV, QA = ({"os": "Debian", "stage": stage} for stage in ("prod", "dev", "qa"))
@@ -182,7 +183,11 @@ class Stops(unittest.TestCase):
         self.assertEqual(master.pillar_of("out2"), {"a": 1})
 
     def test_a_missing_file_stops_its_hosts(self):
-        files = {"top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}", "a.sls": "a: 1", "hosts/web1.sls": "b: {{ grains.os }}"}
+        files = {
+            "top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}",
+            "a.sls": "a: 1",
+            "hosts/web1.sls": "b: {{ grains.os }}",
+        }
         master = master_of(files, {"web1": PROD})
         self.moved(master)
         self.assert_stopped("top.sls.*--like", master.add, "web2", PROD)
@@ -206,7 +211,8 @@ class Stops(unittest.TestCase):
         self.assertNotIn("frozen", report)
 
     def test_an_estate_of_release_0_5_changes_only_when_it_is_restructured(self):
-        files = {**VPN, **STAGES, "top.sls": "base: {'*': [a], 'web*': [app], 'vpn*': [wg]}"}
+        files = {**VPN, **STAGES, "top.sls": "base: {'*': [a], 'web*': [app, tier], 'vpn*': [wg]}"}
+        files["tier.sls"] = "tier: {{ 1 if grains.stage | lower == 'prod' else 2 }}"
         master = master_of(files, {**WEB, "vpn1": PROD})
         master.export_with_release("0.5")
         before = master.state()
@@ -228,7 +234,9 @@ class Stops(unittest.TestCase):
         while "last_request_at" not in master.minions()[-1]:
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.2)
-        self.assertEqual([(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2)
+        self.assertEqual(
+            [(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2
+        )
 
 
 logging.disable(logging.CRITICAL)

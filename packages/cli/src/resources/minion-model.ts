@@ -1,7 +1,8 @@
-import type { Api } from '@colonnade/api-client';
-import { isStopName, LIMITS, minionEnv, type PillarView, STOPS_MARKER } from '@colonnade/contracts';
+import type { Answer, Api } from '@colonnade/api-client';
+import { collectionEnv, isStopName, LIMITS, minionEnv, STOPS_MARKER } from '@colonnade/contracts';
 import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
 
+export type Pillar = Answer<'POST /pillars/search'>['items'][number];
 export type Model = Awaited<ReturnType<typeof readModel>>;
 
 /**
@@ -35,26 +36,28 @@ export async function readModel(api: Api, master: string, id: string) {
 
 /** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
 export async function readGrants(api: Api, collections: readonly string[]) {
-  const pillars: PillarView[] = [];
+  const pillars: Pillar[] = [];
   const ids = new Set(collections);
   // The loop also visits the parents that are added along the way.
   for (const id of ids) {
-    const { parent_id: parent, pillarenv } = await api.call('GET /collections/:id', { params: { id } });
+    const { parent_id: parent, owner } = await api.call('GET /collections/:id', { params: { id } });
     if (parent) ids.add(parent);
-    pillars.push(...(await readScope(api, pillarenv)));
+    pillars.push(...(await readScope(api, collectionEnv(id, owner))));
   }
   return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };
 }
 
-async function readScope(api: Api, scope: string, cursor?: string): Promise<PillarView[]> {
+async function readScope(api: Api, scope: string, cursor?: string): Promise<Pillar[]> {
   const body = { scopes: [scope], limit: BigInt(LIMITS.pageRows), ...(cursor && { cursor }) };
   const { items, next_cursor: next } = await api.call('POST /pillars/search', { body });
   return next ? [...items, ...(await readScope(api, scope, next))] : items;
 }
 
-function secretsOf({ name, outline, is_secret }: PillarView): string[] {
+function secretsOf({ name, outline, is_secret }: Pillar): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
   return markersIn(outline)
-    .filter(({ tag, marker }) => (tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag)))
+    .filter(({ tag, marker }) =>
+      tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag),
+    )
     .map(({ path }) => showPath(path, name));
 }

@@ -7,11 +7,10 @@ import json
 import re
 
 from . import rules
-from .combinations import Combinations, find_combinations
+from .combinations import IDENTIFYING, Combinations, find_combinations
 from .dimensions import ABSENT, OTHER, Dimension
 from .estate import Estate
 from .facts import filled
-from .reads import IDENTIFYING
 from .sharing import Division, find_divisions
 from .values import host_of, label_of, text_of
 
@@ -61,10 +60,19 @@ class Layer:
         return {path[0] for path in self.proof["reads"] or ()}
 
     @property
+    def is_of_one_host(self) -> bool:
+        """Whether the file has a rule, but is meant for a single id, even one that doesn't exist yet."""
+        parts = self.rule.get("all", [self.rule]) if self.rule else []
+        ids = (one.get("values", ()) for one in parts if one.get("field") == "minion_id")
+        return self.was_own or any(len(some) == 1 and _is_named_after(self, *some) for some in ids)
+
+    @property
     def may_be_personal(self) -> bool:
         """Whether the file may give a host values that are meant for no other."""
         ids = {word for _, text, _ in self.targets for word in re.split(r"[\s,@:]", text)}
-        is_named = any(minion in ids and not self.is_templated or _is_named_after(self, minion) for minion in self.members)
+        is_named = any(
+            (minion in ids and not self.is_templated) or _is_named_after(self, minion) for minion in self.members
+        )
         return self.divisions is None or bool(self.grains & IDENTIFYING) or is_named
 
     @property

@@ -22,6 +22,7 @@ from ..outline import write_path
 from ..pillar import environments
 from ..redis_client import import_redis
 from .cases import survey_grains
+from .combinations import IDENTIFYING
 from .comparison import compare, differing_names
 from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
@@ -29,12 +30,19 @@ from .estate import Estate
 from .facts import grains_used
 from .known_secrets import KnownSecrets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
-from .notices import advise_on_new_hosts, advise_on_stops, find_frozen, find_kept_rules, find_notices, find_unproved, list_frozen
+from .notices import (
+    advise_on_new_hosts,
+    advise_on_stops,
+    find_frozen,
+    find_kept_rules,
+    find_notices,
+    find_unproved,
+    list_frozen,
+)
 from .own_files import rule_own_files
 from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
 from .plan import Limits, Plan, is_shared_by_name
-from .reads import IDENTIFYING
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy
@@ -131,11 +139,11 @@ def export_estate(opts, token_file, **arguments):
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(failed("Nothing was imported.", [problem]))
-    stops, stop_records = Stops(plan, estate, earlier.names), []
+    stops, stop_records = Stops(plan, estate, earlier.names, choices.partial), []
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof)
-        stop_records = list(stops.records(choices.partial))
+        stop_records = list(stops.records())
     records = list(_records(estate, plan, options, earlier))
     lines = ((line, one) for line, one in enumerate(records, 1) if one["kind"] == "pillar")
     pillars = {line: pillars[scope_of(one), one["name"]] for line, one in lines}
@@ -238,7 +246,7 @@ def _prove(opts, sources, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
     strategy = _strategy_of(opts)
     how = {"survey": survey_grains(list(estate.grains.values()), sent), "strategy": strategy}, choices
-    [top_proof] = run_proofs(estate, opts, [task_of(estate)], *how)
+    [top_proof] = _run_proofs(estate, opts, [task_of(estate)], *how)
     if estate.errors:
         return [], None
     if estate.samples:
@@ -250,7 +258,7 @@ def _prove(opts, sources, estate, choices, sent):
     groups = opts.get("nodegroups") or {}
     nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
     layers = find_layers(estate, top_proof, nodegroups, sent)
-    proofs = run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
+    proofs = _run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
     if estate.errors:
         return [], None
     for layer, proof in zip(layers, proofs, strict=True):
@@ -258,6 +266,14 @@ def _prove(opts, sources, estate, choices, sent):
     rule_own_files(layers, estate, strategy)
     doubt_merges(layers, estate, strategy)
     return layers, top_proof
+
+
+def _run_proofs(estate: Estate, *arguments: object) -> list[dict]:
+    """An estate without stops has no samples. It keeps the structure that the proofs of release 0.5 gave it."""
+    proofs = run_proofs(estate, *arguments)
+    for proof in (one for one in proofs if one.get("is_new_idiom") and not estate.samples):
+        proof.update(doubt=(1, "gets rules only with restructure=True"), cells=())
+    return proofs
 
 
 def _words_of(group):
@@ -292,7 +308,7 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
     """Return the plan, its pillars by scope and name, and warnings if it keeps per-target collections."""
     # A secret cannot hold a reference, and only a plan shows what is secret.
     limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
-    _keep_named_members(layers, top_proof, earlier.names, options["master"])
+    _keep_named_members(layers, earlier.names, options["master"])
     while True:
         plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), {}
         if earlier.of_targets:
@@ -320,11 +336,9 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         limits = stricter
 
 
-def _keep_named_members(layers, top_proof, names, master):
+def _keep_named_members(layers, names, master):
     """A file whose members an earlier release listed by name gets its rule only with ``restructure``."""
-    for layer in (one for one in layers if not names.has_stops and one.rule and not one.is_own):
-        if not (names.is_outdated or layer.proof.get("is_new_idiom") or top_proof.get("is_new_idiom")):
-            continue
+    for layer in (one for one in layers if names.is_outdated and one.rule and not one.is_own):
         earlier = names.of_file(master, layer.label)
         if not any(map(names.rules.get, earlier)) and (earlier or is_shared_by_name(layer, names, master)):
             layer.distrust("keeps its earlier members until restructure=True")
