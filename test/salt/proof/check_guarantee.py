@@ -70,7 +70,7 @@ class Master:
             with mock.patch.object(logging.getLogger(pillar_of.__module__), "error") as logged:
                 pillar = pillar_of(opts, grains["id"], (), self._options)
         except ColonnadeError as error:
-            # A stop or a reference to a missing grain fails the merge. Any other error is a fault of the test's servers.
+            # A stop or a reference to a missing grain fails the merge. Other errors come from the test's servers.
             if error.code != "bad_request":
                 raise
             return {"_errors": [str(logged.call_args)]}

@@ -191,6 +191,8 @@ base:
         self.assertEqual(master.stored()["web1", "ssh"]["value"], {"port": 1})
         self.assertEqual(master.add("web3", {**NORTH, "area": "South"}), {"ssh": {"port": 3}, "ntp": "south"})
         self.assertEqual(master.add("web4", NORTH), {"ssh": {"port": 22}})
+        master.write({"top.sls": top.replace("hosts.{{ grains.id", "hosts.{{ grains.id.split('.')[0]")})
+        self.assertEqual(unproved_of(master.export(apply=False)), {})
         master.write({"top.sls": "base: {'*': [common], '{{ grains.area }}*': [areas.south]}"})
         reason = "1: prints a grain or the id outside the name of an SLS"
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})

@@ -242,6 +242,8 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         if not (options or layer.members):
             return
         rule = rules.joined("all", [rules.joined("any", options), *guards])
+        if options and not _fits(rule):
+            rule = rules.joined("all", [rules.joined("any", rules.absorbed(options)), *guards])
         # If the file has members, the missing grain stops the export instead.
         if not layer.members and (unsent := rules.grains_in(rule) - set(sent)):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")

@@ -1,8 +1,8 @@
 """
 Records the values that a running template compares something with, or looks something up in.
 
-Such an operand can come from a loop, a macro or an imported table. If it doesn't read a grain itself, it is the same for
-all minions of a case, so rendering every case reveals every value that it can have.
+Such an operand can come from a loop, a macro or an imported table. If it doesn't read a grain itself, it is the same
+for all minions of a case, so rendering every case reveals every value that it can have.
 """
 
 import collections
@@ -22,7 +22,7 @@ _RECORD, _MARK = "colonnade_record", "colonnade_mark"
 class Operand(typing.NamedTuple):
     kind: str
     # The scalar itself, the items or the keys.
-    values: tuple = ()
+    values: tuple[object, ...] = ()
 
 
 class Printed(typing.NamedTuple):

@@ -50,6 +50,13 @@ def joined(kind, rules):
     return parts[0] if len(parts) == 1 else {kind: parts}
 
 
+def absorbed(options: list[dict]) -> list[dict]:
+    """Shorten alternatives that exclude each other: ``a or (not a and b)`` is ``a or b``."""
+    parts = [[part for part in one.get("all", [one]) if part != _EVERY_ID] for one in options]
+    needless = [negated(*some) for some in parts if len(some) == 1]
+    return [joined("all", [part for part in some if part not in needless] or [_EVERY_ID]) for some in parts]
+
+
 def for_master(master, *rules):
     """Build a rule for the minions of this master that match all the given rules."""
     parts = joined("all", [{"field": "master", "op": "eq", "value": master}, *rules])

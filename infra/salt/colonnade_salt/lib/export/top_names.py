@@ -22,10 +22,10 @@ class TopNames:
         self._mark = re.compile("|".join(self._marks))
         self._fails = False
 
-    def listing(self, top: dict) -> list[tuple]:
+    def listing(self, top: dict[str, dict[str, object]]) -> list[tuple[object, object]]:
         """Return pairs of a target and its files. Raises :class:`Unproved` and :class:`TemplateFails`."""
         self._check_places()
-        found = []
+        found: list[tuple[object, object]] = []
         for env, (tag, text, kind), items, _ in self._compiler.listed(top):
             target = self._own_target(text, kind, top[env]) if self._mark.search(text) else (text, kind)
             names = [name for item in items if isinstance(item, str) for name in self._names(item, env, target[0])]
@@ -44,7 +44,7 @@ class TopNames:
         if self._mark.search("".join(map(str, [*top, *options]))):
             raise Unproved(_ELSEWHERE)
 
-    def _own_target(self, text: str, kind: str, targets: dict) -> tuple[str, str]:
+    def _own_target(self, text: str, kind: str, targets: dict[str, object]) -> tuple[str, str]:
         """Every minion matches its own id, but YAML rejects it if another target is the same."""
         printed = self._marks.get(text)
         if not (printed and printed.is_id and kind in ("compound", "glob", "list")):

@@ -195,7 +195,7 @@ class _Program:
         return bool(path)
 
     def _visit_matcher(self, node: nodes.Call) -> None:
-        """``match.glob`` tests the id with one glob, and ``grains.filter_by`` tests a grain with each key of a table."""
+        """``match.glob`` tests the id with one glob, and ``grains.filter_by`` a grain with each key of a table."""
         is_table = salt_function(node) == "grains.filter_by"
         names, reason = _FILTER_BY if is_table else ("tgt",), f"calls {salt_function(node)} without a simple glob"
         given = {**dict(zip(names, node.args, strict=False)), **{one.key: one.value for one in node.kwargs}}

@@ -1,7 +1,7 @@
 """
-Translates a test of a grain's changed text, as in ``grains.stage | lower == 'prod'``, into patterns for the grain itself.
+Translates a test of a grain's changed text, as in ``grains.stage | lower == 'prod'``, into patterns for the grain.
 
-The patterns need not match the same texts as the test. Texts that match the same patterns must only get the same answer.
+The patterns need not match the same texts as the test. Texts that match the same patterns must get the same answer.
 """
 
 import itertools
