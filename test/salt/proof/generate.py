@@ -98,7 +98,7 @@ class Generator:
         recurring = map(_own, forms.RECURRING_ENTRIES)
         self._forms = {name: next(self._tricks) if at % 5 in (1, 3) else None for at, name in enumerate(names)}
         self._forms.update(zip(names[4::5], recurring, strict=False))
-        self._forms.update(zip(names[2::10], self._idioms, strict=False))
+        self._forms.update(zip(names[2::10] if count == FILES else (), self._idioms, strict=False))
         self._host_files = forms.HOST_FILES[number // 2 % len(forms.HOST_FILES)] if number % 2 == 0 else None
         self._top_tests = ("", "$test", "", "$test", "", "", "", "", "", "", "", "", "$tricky")[number % 13]
         for name in (*names, "top"):
