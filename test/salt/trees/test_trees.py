@@ -14,6 +14,7 @@ from unittest import mock
 import colonnade_salt
 import psutil
 import salt.output
+from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import move
 from colonnade_salt.lib.fleet import send_inventories
 from master import Master
@@ -23,10 +24,10 @@ NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
 # A file's text, and how its line in the preview ends. Each of them would mislead an export that only tries minions out.
 UNPROVED = {
-    "product": ("a1: {{ grains.mem_total > 16 * 1024 }}", "1: computes with the grain mem_total"),
+    "product": ("a1: {{ grains.mem_total / 1024 > 16 }}", "1: computes with the grain mem_total"),
     "fraction": ("a2: 1\na3: {{ grains.osrelease | float >= 12.5 }}", "2: computes with the grain osrelease"),
     "options": ("a4: {{ opts.id == 'dmz1' }}", "1: uses opts"),
-    "prefix": ("a5: {{ grains.area.startswith('us-') }}", "1: computes with the grain area"),
+    "prefix": ("a5: {{ grains.area[:3] == 'us-' }}", "1: computes with the grain area"),
     "unsent": ("a6: {{ grains.host == 'dmz1' }}", "1: needs host in inventory_grains"),
     "call": ("a7: {{ salt['random.hash']('a') }}", "1: calls random.hash"),
     "python": ("#!py\ndef run(): return {'a8': 1}", "1: uses the renderer py"),
@@ -43,6 +44,18 @@ UNPROVED = {
         "1: exports a grain from a module in area.jinja:1",
     ),
     "including": ("include: [subnet]", "1: includes the unproved subnet"),
+}
+# Each of these is the value of one file's pillar.
+IDIOMS = {
+    "table": "{{ salt['grains.filter_by']({'Deb*': 'apt', 'Rocky': 'dnf', 'default': 'pkg'}, grain='os') }}",
+    "mapped": "{% from 'map.jinja' import app with context %}{{ app | json }}",
+    "loaded": "{% import_yaml 'areas.yaml' as areas %}{{ areas.get(grains.area | lower, 0) }}",
+    "truth": "{% if grains.get('canary') %}new{% else %}old{% endif %}",
+    "presence": "{% if 'rack' in grains %}{{ grains.rack }}{% else %}nowhere{% endif %}",
+    "lower": "[{{ grains.area | lower == 'south' }}, {{ grains.area == 'South' }}]",
+    "short": "{% set host = grains.id.split('.')[0] %}[{{ host }}, {{ grains.id }}, {{ host == 'db1' }}]",
+    "loop": "[{% for role in ['db', 'web'] if role in grains.get('roles', []) %}{{ role }}, {% endfor %}]",
+    "search": "{{ grains.domain }}",
 }
 
 
@@ -79,7 +92,7 @@ class Trees(unittest.TestCase):
         self.assertCountEqual([":".join(path) for path in found], but)
 
     def assert_guarantee(self, master, report, minion, grains):
-        wanted = master.from_files(minion, grains, emptied=unproved_of(report))
+        wanted = master.from_files(minion, grains, emptied=report.get("frozen", ()))
         self.assertEqual(*(json.dumps(one, sort_keys=True) for one in (master.add(minion, grains), wanted)))
 
     def test_each_file_that_is_not_understood_is_listed_in_a_short_preview_and_gets_no_rule(self):
@@ -91,12 +104,12 @@ class Trees(unittest.TestCase):
         grains = {**NORTH, "mem_total": 4000, "osrelease": "12", "ipv4": []}
         master = Master(SETTINGS, files, {"web1": grains}, sent=["area", "mem_total"])
         with mock.patch.object(sys.stdout, "isatty", return_value=True):
-            report = self.moved(master)
+            report = self.moved(master, partial=True)
         lines = [f"{name}.sls:{why}" for name, (_, why) in UNPROVED.items()]
         self.assertEqual(report["not_proved"], [*lines, "subnet.sls:1: no rule fits its target"])
         self.assertLess(len(salt.output.out_format(report, "nested", {**master.opts, "color": False}).split()), 300)
         self.assertIn(f"colonnade minion add {master.id} NEW --like EXISTING", report["new_hosts"])
-        self.assertEqual(master.add("dmz1", grains).keys(), {f"plain{number}" for number in range(25)})
+        self.assert_guarantee(master, master.export(apply=False), "dmz1", grains)
         self.assertEqual(master.call("GET", f"/collections/{master.id}.sls.options")["name"], "options (not proved)")
 
     def test_a_host_that_joins_an_unproved_file_gets_no_null_where_its_members_differ(self):
@@ -132,7 +145,7 @@ class Trees(unittest.TestCase):
             "nested.sls": "dns: {{ {'north': {'ip': 1} }[grains.area].ip }}\nos: {{ {'Debian': 1}[grains.os] }}",
         }
         master = Master(SETTINGS, files, {"web1": NORTH})
-        report, pop = self.moved(master), {**NORTH, "area": "pop"}
+        report, pop = self.moved(master, partial=True), {**NORTH, "area": "pop"}
         from_salt = master.from_files("web2", pop)
         self.assertEqual((from_salt["tls"], from_salt["open"]), (True, False))
         self.assertIn("built-in method", from_salt["vpn"])
@@ -146,13 +159,73 @@ class Trees(unittest.TestCase):
         master.write({"more.sls": "base: {'*': [{{ {'north': ['printed']}[grains.area][0] }}]}"})
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": "1: is not valid for some minions"})
 
+    def test_everyday_jinja_is_proved(self):
+        files = {f"{name}.sls": f"{name}: {text}" for name, text in IDIOMS.items()}
+        files["top.sls"] = json.dumps({"base": {"*": list(IDIOMS)}})
+        table = "{'all': {'port': 80}, 'Debian': {'user': 'www'}, 'RedHat': {'user': 'apache'} }"
+        files["map.jinja"] = f"{{% set app = salt['grains.filter_by']({table}, base='all', merge={{'tls': 1}}) %}}"
+        files["areas.yaml"] = "{north: 1, south: 2}"
+        usual = {**NORTH, "os_family": "Debian", "domain": "lan"}
+        master = Master(SETTINGS, files, {"web1": {**usual, "rack": "r1"}}, sent=["area", "canary", "rack"])
+        self.assertEqual(unproved_of(report := self.moved(master)), {})
+        for minion, grains in {
+            "db1.lan": {"os": "Rocky", "os_family": "RedHat", "area": "SOUTH", "canary": True, "roles": ["web", "db"]},
+            "db1": {"os": "Debian-edu", "area": "South", "canary": 0, "rack": None, "domain": ""},
+            "db12.a.b": {"os": "debian", "os_family": "Suse", "area": "west", "canary": "yes", "rack": "r2"},
+        }.items():
+            self.assert_guarantee(master, report, minion, {**usual, **grains})
+
+    def test_a_top_file_that_names_a_file_after_each_host_is_proved(self):
+        top = """
+base:
+  '*': [common]
+  '{{ grains.id }}':
+    - ignore_missing: true
+    - areas.{{ grains.area | lower }}
+    - hosts.{{ grains.id }}
+"""
+        files = {"top.sls": top, "common.sls": "ssh: {port: 22}", "areas/south.sls": "ntp: south"}
+        files.update({f"hosts/web{number}.sls": f"ssh: {{port: {number}}}" for number in (1, 3)})
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {})
+        self.assertEqual(master.stored()["web1", "ssh"]["value"], {"port": 1})
+        self.assertEqual(master.add("web3", {**NORTH, "area": "South"}), {"ssh": {"port": 3}, "ntp": "south"})
+        self.assertEqual(master.add("web4", NORTH), {"ssh": {"port": 22}})
+        master.write({"top.sls": top.replace("hosts.{{ grains.id", "hosts.{{ grains.id.split('.')[0]")})
+        self.assertEqual(unproved_of(master.export(apply=False)), {})
+        master.write({"top.sls": "base: {'*': [common], '{{ grains.area }}*': [areas.south]}"})
+        reason = "1: prints a grain or the id outside the name of an SLS"
+        self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})
+
+    def test_the_files_of_hosts_keep_their_place_when_grains_change(self):
+        files = {
+            "top.sls": "base: {'*': [ntp, 'hosts.{{ grains.id }}'], 'G@area:south': [south]}",
+            "ntp.sls": "ntp: {{ grains.area }}",
+            "hosts/web1.sls": "ntp: north",
+            "hosts/web2.sls": "proxy: own",
+            "south.sls": "proxy: south",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {})
+        for minion in ("web1", "web2"):
+            self.assertEqual(master.change(minion, SOUTH), master.from_files(minion, SOUTH))
+        with self.assertRaises(ColonnadeError) as caught:
+            master.add("web3", NORTH)
+        self.assertIn("top.sls fails in Salt", caught.exception.detail)
+
+    def test_a_file_may_include_another_again_if_it_replaces_what_was_changed_since(self):
+        files = {"top.sls": "base: {'*': [limits], 'web*': [web], '*1': [first, second]}", "limits.sls": "limit: 1"}
+        files.update({"web.sls": "limit: 2", "first.sls": "include: [limits]\nlimit: 3"})
+        master = Master(SETTINGS, {**files, "second.sls": "include: [limits]"}, {"db1": NORTH})
+        self.assertEqual(unproved_of(self.moved(master)), {"second.sls": "1: includes limits a second time"})
+
     def test_no_new_minion_matches_more_collections_than_it_can_have(self):
         top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}
         top.update({"web*": ["web"], "db*": ["db"], "mail*": ["mail"]})
         files = {f"{name}.sls": f"{name}: 1" for [name] in top.values()}
         files["top.sls"] = json.dumps({"base": top})
         master = Master(SETTINGS, files, {"web1": {**NORTH, "roles": ["r63"]}})
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         self.assert_guarantee(master, report, "db1", {**NORTH, "roles": [f"r{at}" for at in range(64)]})
         why = "1: may put a minion into more than 64 collections"
         self.assertEqual(unproved_of(report), {f"r{at}.sls": why for at in (60, 61, 62)})
@@ -184,7 +257,7 @@ class Trees(unittest.TestCase):
         minions["worker1"]["saltenv"] = "dev"
         self.assertEqual(master.from_files("web2", NORTH, saltenv="dev"), {"release": "testing"})
         with mock.patch.object(move, "find_minions", return_value=minions):
-            report = self.moved(master, pillarenv="*")
+            report = self.moved(master, partial=True, pillarenv="*")
         reasons = {"top.sls": "1: the minions have different saltenvs, which no rule can test"}
         self.assertEqual((master.add("web2", NORTH), unproved_of(report)), ({}, reasons))
 
@@ -259,7 +332,7 @@ backup:
             "override.sls": "db: {password: null}",
         }
         master = Master(SETTINGS, files, {"web1": NORTH})
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         reasons = {
             "secret.sls": "1: has secrets that the unproved late may override",
             "b.sls": "1: may be merged before or after a",
@@ -331,7 +404,7 @@ node: {name: {{ grains.id }}, url: 'https://{{ grains.host }}/${path}'}
         by_id = {"app.sls": files["app.sls"].replace("PIN", "x{{ grains.id | length }}")}
         minions = {"db1": {**NORTH, "serial": "s-db"}, "web1": {**NORTH, "serial": "s-web"}}
         master = Master(SETTINGS, {**files, **by_id}, minions)
-        self.assertEqual(unproved_of(self.moved(master)).keys(), {"app.sls", "serial.sls", "copied.sls"})
+        self.assertEqual(unproved_of(self.moved(master, partial=True)).keys(), {"app.sls", "serial.sls", "copied.sls"})
         self.assertEqual(master.add("db2", {**SOUTH, "area": "east", "serial": "s-new"}), {})
         self.assertEqual(master.add("db3", SOUTH), {"vpn": "of-south"})
         own = master.stored()["db1", "app"]
@@ -367,7 +440,7 @@ base:
             **{f"hosts/{host}.sls": f"roles: {some}" for host, some in roles.items()},
         }
         master = Master(SETTINGS, files, dict.fromkeys(roles, NORTH))
-        self.assertEqual(unproved_of(self.moved(master)), {"top.sls": "2: computes with the id"})
+        self.assertEqual(unproved_of(self.moved(master, partial=True)), {"top.sls": "2: computes with the id"})
         stored = master.stored()
         self.assertEqual(stored["sls.role.web", "nginx"]["outline"], {"name": {"!ref": "colonnade:minion"}})
         self.assertLessEqual({("sls.role.mail", "postfix"), *((host, "roles") for host in roles)}, stored.keys())
@@ -450,7 +523,7 @@ base:
         master.write({"guess.sls": files["guess.sls"].replace("port: 1", "port: 2"), "plain.sls": "motd: {new: 1}"})
         self.moved(master, replace_secrets=True)
         self.assert_as_files(master, "web3", {**north, "osrelease": "11"}, but=["part"])
-        report = self.moved(master, replace_secrets=True, restructure=True)
+        report = self.moved(master, replace_secrets=True, restructure=True, partial=True)
         self.assertEqual(unproved_of(report).keys(), {"guess.sls", "tls.sls"})
         self.assert_guarantee(master, report, "db3", {**north, "area": "North"})
 
@@ -589,7 +662,7 @@ def lease(*words):
         ):
             self.assertIn(warning, report["warnings"])
         self.assertEqual(unproved_of(report)["net.sls"], "1: needs net in inventory_grains")
-        self.assertNotIn("minions: 0", str(report["collections"]))
+        self.assertEqual(report["collections"]["sls.unused"], "minions: 0; pillars: colonnade_stop/unused")
 
     def test_sigterm_ends_the_export_and_its_workers(self):
         module = (
@@ -634,14 +707,14 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         old = {**NORTH, "osmajorrelease": 11}
         minions = {"web11": old, "web12": {**old, "osmajorrelease": 12, "roles": ["b"]}, "test-1": {**old, **SOUTH}}
         master = Master(SETTINGS, files, minions)
-        report = self.moved(master)
+        report = self.moved(master, partial=True)
         reasons = {
             "salt.sls": "1: prints a grain in a pillar that controls Salt",
             "login.sls": "1: builds a secret from the id or a grain",
         }
         self.assertEqual(unproved_of(report), reasons)
         new = {**old, "area": "east", "virtual": "xen", "osmajorrelease": 20, "roles": ["d", "x", "a"]}
-        self.assert_guarantee(master, report, "web20", new)
+        self.assert_guarantee(master, {"frozen": reasons}, "web20", new)
         self.assert_guarantee(master, report, "test-2", {**old, "osmajorrelease": 8})
         self.assertEqual(sum(".05-flags" in one for one in report["collections"]), 5)
 

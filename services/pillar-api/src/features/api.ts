@@ -29,7 +29,7 @@ export function addApi(base: Base, events: EventsFeature) {
 }
 
 function listBusRoutes(
-  { config, store, kms, keys, auditor, events }: Base,
+  { config, store, bus, kms, keys, auditor, events }: Base,
   { estate, lifecycle }: EstateFeature,
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;

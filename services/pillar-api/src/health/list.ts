@@ -2,8 +2,8 @@ import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
-import { fillingSubscribers } from './filling-subscribers.ts';
 import { expiredTokens } from './expired-tokens.ts';
+import { fillingSubscribers } from './filling-subscribers.ts';
 import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } from './hook-problems.ts';
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';

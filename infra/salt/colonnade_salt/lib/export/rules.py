@@ -7,6 +7,8 @@ import re
 from ..inventory import as_list
 
 GRAINS = "properties.grains."
+# In a rule's field, this key gives the number of items in a list.
+LENGTH = "length"
 # Colonnade's limits on a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
 # This many ids fit into one rule, alongside the condition on the master.
@@ -46,6 +48,13 @@ def joined(kind, rules):
     """Combine the rules with ``all`` or ``any``, with as little nesting as possible."""
     parts = [part for rule in rules for part in rule.get(kind, [rule])]
     return parts[0] if len(parts) == 1 else {kind: parts}
+
+
+def absorbed(options: list[dict]) -> list[dict]:
+    """Shorten alternatives that exclude each other: ``a or (not a and b)`` is ``a or b``."""
+    parts = [[part for part in one.get("all", [one]) if part != _EVERY_ID] for one in options]
+    needless = [negated(*some) for some in parts if len(some) == 1]
+    return [joined("all", [part for part in some if part not in needless] or [_EVERY_ID]) for some in parts]
 
 
 def for_master(master, *rules):
@@ -125,6 +134,7 @@ def holds(rule, minion, grains):
         glob = rule["pattern"].replace("[", "[[]")
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, glob) for item in items)
     if op == "like":
+        items = items or [None] * _is_null(grains, field.split(".")[2:])
         return any(fnmatch.fnmatchcase(str(item).lower(), rule["pattern"].lower()) for item in items)
     if op in ("absent", "exists") or not items:
         return op == ("exists" if items else "absent")
@@ -134,6 +144,11 @@ def holds(rule, minion, grains):
         return any(_COMPARISONS[op](int(major[1]), rule["value"]) for major in majors if major)
     wanted = rule["values"] if op == "in" else [rule["value"]]
     return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op != "ne")
+
+
+def selects_only(rule: dict, minion: str) -> bool:
+    """Whether the rule says nothing but that the id is this one."""
+    return _simplified(rule) == {"field": "minion_id", "op": "eq", "value": minion}
 
 
 def fits(rule):
@@ -165,8 +180,15 @@ def grains_in(rule):
 def grain_at(grains, path):
     """Return the grain at this path, or None if there is none."""
     for key in path:
+        if isinstance(grains, list):
+            grains = {LENGTH: len(grains), **{str(at): item for at, item in enumerate(grains)}}
         grains = grains.get(key) if isinstance(grains, dict) else None
     return grains
+
+
+def _is_null(grains: dict, path: list[str]) -> bool:
+    parent = grain_at(grains, path[:-1])
+    return isinstance(parent, dict) and parent.get(path[-1], False) is None
 
 
 def _parts(rule):
