@@ -23,7 +23,7 @@ export const company: Figure = {
   name: 'company',
   about: '100 services that exchange 200 events a second over NATS and HTTP, compared with bare JetStream',
   async measure(options) {
-    const floor = await sustain(options, async (owner) =>
+    const floor = await sustain({ ...options, large: false }, async (owner) =>
       overNats(owner, await startBareQueues(owner, SERVICES)),
     );
     if (floor.failures.length > 0) throw floor.failures[0];
