@@ -6,7 +6,7 @@ import { type Fill, rereadFill } from './inbox-room.ts';
 import { openPush, type PushParts } from './push.ts';
 import type { RosterStore } from './roster.ts';
 import type { Scan } from './scan.ts';
-import type { Subscriber } from './subscriber.ts';
+import { type Subscriber, subscriberOf } from './subscriber.ts';
 
 export type DeliveryParts = FeedParts &
   PushParts & {
@@ -28,9 +28,12 @@ export async function serveSubscriber(
   subscriber: Subscriber,
   round: Round,
 ): Promise<NextRound> {
-  const { exchange, scan, telemetry } = parts;
+  const { exchange, scan, store, telemetry } = parts;
   const { service, id, wants } = subscriber;
   const inbox = exchange.inboxOf(service);
+  // The roster can be a second behind, and preparing the inbox of an ended subscription would delete its successor's.
+  const record = await store.getService(service);
+  if (record === undefined || subscriberOf(record)?.id !== id) return;
   round.checkLease();
   await inbox.prepare(id);
   using listening = new DisposableStack();
@@ -55,7 +58,11 @@ export async function serveSubscriber(
   });
   // The exchange may have lost events that the position in memory has already passed.
   if (reset.signal.aborted) return { pauseMs: 100 };
-  await Promise.all([feed.store(), push?.store()]).catch((error) => telemetry.failed(error, service));
+  const logFailure = (error: unknown): void => telemetry.failed(error, service);
+  await feed.store().catch(logFailure);
+  // The exchange refuses a stale position, but it would accept a stale webhook state.
+  round.checkLease();
+  await push?.store().catch(logFailure);
 }
 
 /** Turns events that have used up their attempts into dead letters, and fails if the inbox was replaced. */

@@ -46,7 +46,7 @@ export async function deliverEvents(
       when: isOurs,
       lease: leaseOfGroup(lease, group),
       async run(round) {
-        // Opening an inbox for an outdated subscription would delete the current one.
+        // The subscriptions may have changed while the exchange was unreachable.
         workers.match(await readRoster());
         using _counted = telemetry.countGroup();
         await using _serving = workers.serve(group, round.checkLease);

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, test } from 'node:test';
+import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
+import type { Round } from '@colonnade/service-kit/jobs';
+import { serveSubscriber } from '../../services/pillar-api/src/subscriptions/deliver.ts';
+import { SOURCES, type Subscriber } from '../../services/pillar-api/src/subscriptions/subscriber.ts';
+import { natsForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const key = crypto.randomUUID();
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const { url: servers } = owned.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const logger = { info() {}, warn() {}, error() {} };
+const noClients = { admit: async () => undefined, take: undefined, fitness: undefined };
+const exchange = owned.use(
+  await connectExchange({ servers, key, replicas: 1, attemptsS: [600], logger, ...noClients }),
+);
+const server = owned.use(http.createServer((_, response) => response.end()));
+await once(server.listen(0, '127.0.0.1'), 'listening');
+const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+
+/** Serves a webhook under the subscription `id`, while the store has the subscription `current`. */
+function serve(service: string, id: string, round: Round) {
+  const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 0 }]));
+  const subscriber = { service, id, wants: { events: ['shop:*'], webhook }, start } as Subscriber;
+  const parts = {
+    exchange,
+    key,
+    webhookOrigins: [webhook],
+    store: { getService: async () => ({ id: service, subscription: '{"id":"current"}' }) },
+    scan: { scanned() {}, listen: () => new DisposableStack() },
+    telemetry: { serving() {}, failed: assert.ifError },
+  };
+  return serveSubscriber(parts as unknown as Parameters<typeof serveSubscriber>[0], subscriber, round);
+}
+
+test("the job of a deleted subscription leaves its successor's inbox alone", async () => {
+  const inbox = exchange.inboxOf('renewed');
+  await inbox.prepare('current');
+  const before = await inbox.readFill();
+  await serve('renewed', 'deleted', { signal: AbortSignal.timeout(1000), checkLease() {} });
+  assert.deepEqual(await inbox.readFill(), before);
+});
+
+test("a process that has lost its lease does not overwrite the webhook's state as it stops", async (t) => {
+  const inbox = exchange.inboxOf('thawed');
+  await inbox.prepare('current');
+  const lost = new AbortController();
+  t.after(() => lost.abort());
+  const { signal } = lost;
+  let lateWrites = 0;
+  t.mock.method(exchange, 'inboxOf', () => ({
+    ...inbox,
+    writeWebhookState(text: string) {
+      if (signal.aborted) lateWrites += 1;
+      return inbox.writeWebhookState(text);
+    },
+  }));
+  const serving = serve('thawed', 'current', { signal, checkLease: () => signal.throwIfAborted() });
+  // Only the first success is stored at once.
+  for (const id of ['first', 'second']) {
+    await inbox.put([{ id, payload: JSON.stringify({ id }) }]);
+    await waitFor('the acknowledgment', async () => (await inbox.readFill()).events === 0);
+    await waitFor('the state', () => inbox.readWebhookState());
+  }
+  lost.abort();
+  await Promise.allSettled([serving]);
+  assert.equal(lateWrites, 0);
+});
