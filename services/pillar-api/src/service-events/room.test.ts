@@ -17,6 +17,8 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
     stored: services.map((service, at) => ({ ...eventOf(service), seq: at + 1 })),
     hooksUntil: 10,
     wakes: 0,
+    pageRows: 10,
+    reads: 0,
     beforeTrim: async () => {},
   };
   const size = bytesOf(eventOf('shop'));
@@ -27,8 +29,11 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
       for (const { subject } of world.stored) subjects[subject] = (subjects[subject] ?? 0) + 1;
       return { lastSeq: 10, createdMs: 0, bytes: world.stored.length * size, maxBytes: 10 * size, subjects };
     },
-    readStream: async (_: string, { from, limit, subject = '>' }: Range) =>
-      world.stored.filter((one) => one.seq > from.afterSeq && isUnder(subject, one.subject)).slice(0, limit),
+    async readStream(_: string, { from, limit, subject = '>' }: Range) {
+      world.reads += 1;
+      const found = world.stored.filter((one) => one.seq > from.afterSeq && isUnder(subject, one.subject));
+      return found.slice(0, Math.min(limit, world.pageRows));
+    },
     consumerState: async () => ({ ackedSeq: world.hooksUntil }),
     async trimStream(_: string, untilSeq: number, subject = '>') {
       await world.beforeTrim();
@@ -42,7 +47,9 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
     requestBudgetMs: 5000,
   });
   return Object.assign(world, {
-    store: (service: string) => room.store(eventOf(service), startCall(600_000), async () => 'stored'),
+    make: room.make,
+    store: (service: string, budgetMs = 600_000) =>
+      room.store(eventOf(service), startCall(budgetMs), async () => 'stored'),
     async makeRoom() {
       while ((await room.make()) === 'more');
       return world.stored.map(({ seq }) => seq);
@@ -84,4 +91,16 @@ test('a service that has long been rejected is not rejected while space is being
   await untilPolled();
   await world.makeRoom();
   assert.equal(await storing, 'stored');
+});
+
+test('a new process refuses only the service that fills the stream, before it has read all of it', async (t) => {
+  const world = startRoom([...Array(7).fill('shop'), 'mill'], () => 0);
+  world.pageRows = 1;
+  t.mock.method(performance, 'now', () => world.reads * 1000);
+  assert.equal(await world.make(), 'more');
+  assert.ok(world.reads < world.stored.length);
+  await assert.rejects(world.store('shop', 1), /is full for shop: billing is behind/u);
+  assert.equal(await world.store('mill', 1), 'stored');
+  assert.equal((await world.makeRoom()).length, 8);
+  await assert.rejects(world.store('shop', 1), /is full for shop/u);
 });

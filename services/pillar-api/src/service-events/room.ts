@@ -159,13 +159,13 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
       });
       const { bytes, maxBytes } = space;
       const isOver = (part: number) => maxBytes > 0 && bytes >= maxBytes * part;
-      const isMeasured = isOver(MEASURE_FROM) && look?.usage !== undefined;
-      look = { ...before, bytes, maxBytes, usage: isMeasured ? await measure(space) : undefined };
+      // A new process has no earlier snapshot to apply while it measures.
+      look ??= { ...before, bytes, maxBytes, usage: undefined };
+      const usage = isOver(MEASURE_FROM) && forbidden === undefined ? await measure(space) : undefined;
+      look = { ...before, bytes, maxBytes, usage: usage?.byService };
       if (isOver(TRIM_FROM) && (await trim(space))) return 'more';
-      // The first measurement reads the whole stream, so it is put off until trimming no longer helps.
-      if (isOver(MEASURE_FROM) && !isMeasured && forbidden === undefined) look.usage = await measure(space);
       fruitlessMs = before.atMs;
-      return undefined;
+      return usage?.isComplete === false ? 'more' : undefined;
     },
     async store(message, call, publish) {
       // Other processes may have filled the stream since the last snapshot.

@@ -4,6 +4,10 @@ import { countByService } from './trim.ts';
 
 /** An allowance for an event's headers and the server's own record. */
 const OVERHEAD_BYTES = 128;
+/** Reading a large stream takes minutes, so one measurement reads for only this long and estimates the rest. */
+const READ_MS = 250;
+
+export type Usage = { byService: Map<string, number>; isComplete: boolean };
 
 /** Estimates the space that an event takes up in the stream. */
 export function bytesOf(message: StoredMessage | DurableMessage): number {
@@ -20,12 +24,13 @@ export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
   const sizes = new Map<string, number[]>();
   let read = { seq: 0, createdMs: 0 };
   /** @throws ColonnadeError `unavailable`, `bus_unavailable` */
-  return async (space: StreamSpace): Promise<Map<string, number>> => {
+  return async (space: StreamSpace): Promise<Usage> => {
     if (space.createdMs !== read.createdMs || space.lastSeq < read.seq) {
       sizes.clear();
       read = { seq: 0, createdMs: space.createdMs };
     }
-    while (read.seq < space.lastSeq) {
+    const endMs = performance.now() + READ_MS;
+    while (read.seq < space.lastSeq && performance.now() < endMs) {
       const range = { from: { afterSeq: read.seq }, limit: LIMITS.pageRows };
       const page = await bus.readStream(SERVICE_EVENTS_STREAM, range);
       for (const message of page.filter(({ seq }) => seq <= space.lastSeq)) {
@@ -36,14 +41,15 @@ export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
       read.seq = Math.min(page.at(-1)?.seq ?? space.lastSeq, space.lastSeq);
     }
     const counts = countByService(space);
-    const usage = new Map<string, number>();
-    for (const [service, own] of sizes) {
-      own.splice(0, own.length - (counts.get(service) ?? 0));
-      usage.set(
-        service,
-        own.reduce((sum, bytes) => sum + bytes, 0),
-      );
+    for (const [service, own] of sizes) own.splice(0, own.length - (counts.get(service) ?? 0));
+    const streamMean = space.bytes / sum([...counts.values()]);
+    const byService = new Map<string, number>();
+    for (const [service, count] of counts) {
+      const own = sizes.get(service) ?? [];
+      byService.set(service, count * (own.length > 0 ? sum(own) / own.length : streamMean));
     }
-    return usage;
+    return { byService, isComplete: read.seq >= space.lastSeq };
   };
 }
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0);
