@@ -61,7 +61,7 @@ test('the events role accepts, counts and delivers events, and serves nothing el
     assert.equal(status, 201, text);
   }
   const wrong = { id: 'wrong', type: 'order', data: {} };
-  assert.equal((await call('POST /events', wrong)).status, 422);
+  assert.equal((await call('POST /events', [order('beside'), wrong])).status, 422);
   await using nats = await shop.login();
   for (const event of [order('over-nats'), wrong])
     await nats.request('colonnade.publish.v1.shop', JSON.stringify(event), { timeout: 60_000 });
@@ -69,7 +69,7 @@ test('the events role accepts, counts and delivers events, and serves nothing el
   assert.equal((await call('POST /events/next', {})).status, 200);
 
   assert.equal(await sumSeries(api, 'events_published_total{publisher="shop"'), 2001);
-  assert.equal(await sumSeries(api, 'events_refused_total{publisher="shop",reason="unprocessable"'), 2);
+  assert.equal(await sumSeries(api, 'events_refused_total{publisher="shop",reason="unprocessable"'), 3);
   const { status, detail } = await outside.admin('GET /masters');
   assert.equal(status, 404);
   assert.match(detail, /API_ROLE=events/u);
@@ -81,7 +81,9 @@ test('with the example policy, only the refused publish has an audit record', as
     const lines = (await readFile(stack.auditLog, 'utf8'))
       .split('\n')
       .filter((line) => line.includes('"requestURI":"/events'));
-    return lines.some((line) => line.includes('"wrong"')) ? lines.map((line) => JSON.parse(line)) : undefined;
+    return lines.some((line) => line.includes('"code":422'))
+      ? lines.map((line) => JSON.parse(line))
+      : undefined;
   });
   assert.deepEqual(
     records.map(({ objectRef, responseStatus }) => [objectRef.namespace, responseStatus?.code]),

@@ -88,6 +88,6 @@ test('in a batch, each value gets its own result, and only an endless one fails'
         ),
       ),
     );
-  assert.deepEqual(await check('a', 'b', 'a', 'a', 'b'), [0, 1, 0, 0, 1]);
+  assert.deepEqual(await check('a', 'b', 'b', 'a', 'a'), [0, 1, 1, 0, 0]);
   assert.deepEqual(await check('a', 'b', `${'a'.repeat(60)}b`, 'a'), [0, 1, 'unprocessable', 0]);
 });
