@@ -7,6 +7,8 @@ import type { Host } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { auditOf, HOOK_LOG, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 
+const INSTANCES = { 'pillar-api': 2, 'pillar-merger': 4 };
+
 describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_600_000 }, () => {
   let site: Site;
   let operator: Operator;
@@ -18,7 +20,7 @@ describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_
     site = await startSite(4);
     ({ operator } = site);
     [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
-    await describeOn([a, b, c], { instances: { 'pillar-api': 2, 'pillar-merger': 4 } });
+    await describeOn([a, b, c], { instances: INSTANCES });
     await operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
   });
@@ -29,6 +31,39 @@ printf first | colonnade pillar create password --root --secret`);
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, new RegExp(`^ok +pillar-merger-2 on ${a.address} +ready`, 'mu'));
     assert.match(report, /^WARN +standby hook-runner .*hook-runner: 2/mu);
+  });
+
+  test('processes for events can be added, paused for a backup and removed', async () => {
+    const publishAndReceive = async (word: string) => {
+      const asShop = `--key-file shop/key --url https://${c.address}:8443`;
+      await site.untilRuns(`colonnade events publish note '"${word}"' ${asShop}`);
+      await site.untilRuns(`colonnade events receive ${asShop} | grep ${word}`);
+    };
+    const readPids = () =>
+      Promise.all(
+        [a, b, c].map((host) => host.sh('systemctl show -p MainPID colonnade-pillar-api-events-1')),
+      );
+    // The first host keeps its pillar-api, the second loses it, and the third never had one.
+    await describeOn([a, b, c], { instances: { ...INSTANCES, 'pillar-api': 1, events: 3 } });
+    await operator.run(`colonnade deploy apply
+colonnade service create shop --type note --save shop; colonnade subscription set shop 'shop:*'`);
+    assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
+    await publishAndReceive('added');
+
+    const pids = await readPids();
+    await operator.run('colonnade backup create with-events');
+    const report = await site.untilRuns('colonnade doctor');
+    assert.equal(report.match(/^ok +pillar-api-events-1 on \S+ +ready/gmu)?.length, 3, report);
+    for (const [index, pid] of (await readPids()).entries()) assert.notEqual(pid, pids[index]);
+    await publishAndReceive('resumed');
+
+    await describeOn([a, b, c], { instances: INSTANCES });
+    const applied = await operator.run('colonnade deploy apply 2>&1');
+    assert.equal(applied.match(/: stopped pillar-api-events-1/gu)?.length, 3, applied);
+    await a.sh('test -e /etc/colonnade/pillar-api/start');
+    await c.sh('test ! -e /etc/colonnade/pillar-api');
+    await publishAndReceive('removed');
+    await operator.run('colonnade service delete shop -y');
   });
 
   test('apply refuses to swap the audit logs, or to add a runner that would lack a hook', async () => {
