@@ -13,7 +13,7 @@ export type Demand = {
 
 type Usage = Omit<JetStreamAccountStats, 'api'>;
 
-const LOWER_SIZES = 'or lower AUDIT_MAX_MIB or EVENTS_MAX_MIB, or SERVICE_EVENTS_MAX_MIB if you set it';
+const LOWER_SIZES = 'or lower AUDIT_MAX_MIB, EVENTS_MAX_MIB or SERVICE_EVENTS_MAX_MIB';
 
 const mib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
 const bytesOf = ({ max_bytes = 0 }: WantedStream) => Math.max(max_bytes, 0);
