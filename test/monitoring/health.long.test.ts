@@ -84,7 +84,7 @@ const login = { servers: stack.nats.url, nkeySeed: seedOf('provisioner'), name: 
 const provisioner = owned.use(await connectBus({ ...login, user: 'provisioner' }));
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
-const { lines, untilNamed } = watchHealth(stack.api.url, stack.secrets.adminToken);
+const { lines, untilNamed, warnings: readWarnings } = watchHealth(stack.api.url, stack.secrets.adminToken);
 const until = (what: string, holds: () => Promise<unknown>) =>
   waitFor(what, () => holds().then(() => true), PATIENT);
 const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
@@ -139,10 +139,9 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   await publish(2, 'small');
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
   {
-    await using _filling = await squeeze('EVENTS_EXTERNAL', 0.2);
+    await using _filling = await squeeze('EVENTS_EXTERNAL', 0.18);
     await until('an early warning', async () => {
-      const { warnings } = await admin('GET /health');
-      assert.match(JSON.stringify(warnings), /subscriber away is behind.* 1\d% .*subscription delete away/u);
+      assert.match(await readWarnings(), /subscriber away is behind.* 1\d% .*subscription delete away/u);
     });
   }
   await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
