@@ -9,11 +9,13 @@ import type { Value } from '@colonnade/value';
 type EventData = { readonly [key: string]: Value };
 
 /** Attaches the current trace context to the events. Does nothing if tracing is off. */
-export function withTrace(events: readonly OutboxDraft[]): readonly OutboxDraft[] {
-  const trace = currentTrace();
+export function withTrace(events: readonly OutboxDraft[], trace = currentTrace()): readonly OutboxDraft[] {
   if (trace === undefined) return events;
   // The state shares this field, because an earlier release's relay would publish any other as part of the data.
-  const traceparent = `${trace.traceparent} ${trace.tracestate ?? ''}`.trim();
+  // That relay still finds the parent, since the W3C format allows extra fields in versions after 00.
+  const traceparent = trace.tracestate
+    ? `01${trace.traceparent.slice(2)}-${trace.tracestate}`
+    : trace.traceparent;
   return events.map((event) => ({ ...event, data: { ...(event.data as EventData), traceparent } }));
 }
 
@@ -21,9 +23,6 @@ export function withTrace(events: readonly OutboxDraft[]): readonly OutboxDraft[
 export function splitTrace(row: OutboxRow): { row: OutboxRow; trace: TraceContext | undefined } {
   const { traceparent, ...data } = (row.data ?? {}) as EventData;
   if (typeof traceparent !== 'string') return { row, trace: undefined };
-  const [parent, ...state] = traceparent.split(' ');
-  return {
-    row: { ...row, data },
-    trace: readTraceContext({ traceparent: parent, tracestate: state.join(' ') }),
-  };
+  const tracestate = traceparent.split('-').slice(4).join('-');
+  return { row: { ...row, data }, trace: readTraceContext({ traceparent, tracestate }) };
 }
