@@ -164,6 +164,16 @@ test('an event with a malformed trace is delivered as it was sent', async () => 
   assert.equal((await eventually('the event', find)).traceparent, event.traceparent);
 });
 
+test("a retried hook stays in its event's trace", async () => {
+  const folder = path.join(world.stack.hooksDir, 'external-event');
+  const failsOnce = '#!/bin/sh\n[ $COLONNADE_EVENT_ID != retried ] || ! mkdir ../../failed-once\n';
+  await writeFile(path.join(folder, '20-fail'), failsOnce, { mode: 0o755 });
+  await writeFile(path.join(folder, '30-after'), '#!/bin/sh\n', { mode: 0o755 });
+  const traceId = await traced((carrier) => overHttp({ id: 'retried', type: 'order' }, carrier));
+  const span = await collector.untilPath(traceId, /^app: send > .*hook 30-after$/u);
+  assert.equal(span.traceState, STATE);
+});
+
 test("spans name the service's version", () => {
   assert.ok(collector.bodies.join().includes(`"service.version","value":{"stringValue":"${VERSION}"}`));
 });

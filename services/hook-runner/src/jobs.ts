@@ -1,5 +1,4 @@
 // hook-runner's background jobs. packages/service-kit/README.md explains the fields.
-
 import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
@@ -82,8 +81,8 @@ export function leaderJobs(parts: LeaderParts) {
         consumer: serviceHooksConsumer,
         plan: planExternalRun,
         readFilter: runner.readFilter,
-        noteFailed: ({ id: run }, { subject, seq, payload }) =>
-          retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
+        noteFailed: ({ id: run }, { subject, seq, payload, trace }) =>
+          retries.add({ run, subject, seq, payload, trace }, eventRetryInMs(1)),
       },
       parts.shared,
     ),

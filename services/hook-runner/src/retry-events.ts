@@ -85,7 +85,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   const event = decode(zServiceEvent, one.payload);
   try {
     const planned = { ...planExternalRun(event, one.payload), isRetry: true };
-    const result = await inSpan(`hooks ${planned.event}`, readTraceContext(event) ?? {}, () =>
+    const result = await inSpan(`hooks ${planned.event}`, one.trace ?? readTraceContext(event) ?? {}, () =>
       runner.run(planned, false, signal),
     );
     if (result.status !== 'error') {

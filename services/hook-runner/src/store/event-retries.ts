@@ -1,7 +1,13 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, type TraceContext } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
 
-export type FailedEvent = { run: string; subject: string; seq: number; payload: Uint8Array };
+export type FailedEvent = {
+  run: string;
+  subject: string;
+  seq: number;
+  payload: Uint8Array;
+  trace?: TraceContext | undefined;
+};
 
 export type WaitingEvent = FailedEvent & {
   /** How many times the hooks have failed. */
@@ -38,6 +44,8 @@ export type EventRetries = {
   forgetBefore(ms: number): void;
 };
 
+type StoredTrace = { trace: string | null };
+
 /** Each queued event takes at most 64 KiB. When the queue is full, further events wait in the stream. */
 const MOST_WAITING = 10_000;
 /** The `due_ms` of an abandoned event. */
@@ -47,7 +55,7 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
   const countDue = (is: '<' | '=') =>
     db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${is} ?`, NEVER)?.n ?? 0;
   return {
-    add: ({ run, subject, seq, payload }, inMs) =>
+    add: ({ run, subject, seq, payload, trace }, inMs) =>
       write(() => {
         const waiting = countDue('<');
         if (waiting >= MOST_WAITING) {
@@ -56,18 +64,25 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
             `${waiting} events are already waiting for their hooks to be retried`,
           );
         }
-        db.run('DELETE FROM retries WHERE run = ? AND due_ms = ?', run, NEVER);
+        const abandoned = db.get<StoredTrace>(
+          'DELETE FROM retries WHERE run = ? AND due_ms = ? RETURNING trace',
+          ...[run, NEVER],
+        );
+        const storedTrace = trace ? JSON.stringify(trace) : (abandoned?.trace ?? null);
         db.run(
-          `INSERT OR IGNORE INTO retries (run, subject, seq, payload, tries, since_ms, due_ms) VALUES (?, ?, ?, ?, 1, ?, ?)`,
-          ...[run, subject, seq, payload, nowMs(), Math.ceil(nowMs() + inMs)],
+          `INSERT OR IGNORE INTO retries (run, subject, seq, payload, trace, tries, since_ms, due_ms)
+           VALUES (?, ?, ?, ?, ?, 1, ?, ?)`,
+          ...[run, subject, seq, payload, storedTrace, nowMs(), Math.ceil(nowMs() + inMs)],
         );
       }),
     due: (limit) =>
-      db.all<WaitingEvent>(
-        `SELECT run, subject, seq, payload, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
-         WHERE due_ms <= ?1 ORDER BY due_ms, rowid LIMIT ?2`,
-        ...[nowMs(), limit],
-      ),
+      db
+        .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
+          `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
+           WHERE due_ms <= ?1 ORDER BY due_ms, rowid LIMIT ?2`,
+          ...[nowMs(), limit],
+        )
+        .map(({ trace, ...event }) => ({ ...event, trace: trace === null ? undefined : JSON.parse(trace) })),
     postpone: (run, tries, inMs) =>
       write(() =>
         db.run(

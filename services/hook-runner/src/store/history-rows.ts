@@ -22,7 +22,7 @@ const COLUMNS: Readonly<Record<string, string>> = {
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   runs: ['event_id'],
-  retries: ['is_asked'],
+  retries: ['is_asked', 'trace'],
 };
 export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
 /**

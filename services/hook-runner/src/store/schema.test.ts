@@ -53,7 +53,8 @@ test('newer columns are copied and shown, but hidden from the previous release',
   await store.rows.track(async function* () {});
   const run = { id: 'r', event: 'external-event', subject: 'shop/1', eventId: 'e-1' };
   store.end(run, { status: 'error', notRun: [], fault: undefined });
-  store.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
+  const trace = { traceparent: 'parent', tracestate: 'state' };
+  store.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}'), trace }, 0);
   store.retries.noteAsked('r');
   const copy: HistoryRow[] = [];
   await store.rows.sendChanged(10, async (rows) => copy.push(...rows));
@@ -63,7 +64,10 @@ test('newer columns are copied and shown, but hidden from the previous release',
   await next.rows.track(async function* () {
     yield copy;
   });
-  assert.equal(next.retries.due(1)[0]?.isAsked, 1);
+  assert.partialDeepStrictEqual(next.retries.due(1), [{ isAsked: 1, trace }]);
+  next.retries.giveUp('r');
+  next.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
+  assert.deepEqual(next.retries.due(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
   const [shown] = viewRuns({ limit: 1, event_ids: true }, next).runs;
   assert.deepEqual([shown?.subject, shown?.event_id], ['shop/1', 'e-1']);
   assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);

@@ -92,4 +92,6 @@ export const MIGRATIONS: readonly string[] = [
   CREATE TABLE lineage (folder TEXT, fence INTEGER NOT NULL, has_led_alone INTEGER NOT NULL) STRICT;
   INSERT INTO lineage VALUES (NULL, 0, 0);
   `,
+  // trace: the trace context from the event's headers, as JSON.
+  'ALTER TABLE retries ADD COLUMN trace TEXT;',
 ];
