@@ -199,7 +199,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           // No need to sync, because the process would not survive a power loss either.
           write(() => db.run(sql, pid, processBirth(pid) ?? null, run.id, hook), 'unsynced');
         },
-        ended: (result) => write(() => put(run, result.hook, result)),
+        // The next hook or the end of the run syncs a success. A power loss before then only makes it `unknown`.
+        ended: (result) =>
+          write(() => put(run, result.hook, result), result.status === 'ok' ? 'unsynced' : 'synced'),
       };
     },
     end: (run, { status, notRun, fault }) =>
