@@ -17,7 +17,7 @@ export type Lanes = {
 
 type Entry = { lane: string; work(): Promise<void>; attempt: number; settle(hasRun: boolean): void };
 
-/** Runs lanes side by side, oldest work first. A lane that waits for a retry leaves its slot to the others. */
+/** Runs lanes concurrently, oldest work first. A lane that waits for a retry leaves its slot to the others. */
 export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSignal): Lanes {
   const entries = new Set<Entry>();
   const busy = new Set<string>();

@@ -8,7 +8,7 @@ const REASON_CHARACTERS = 200;
 /** Logs the SDK's complaints as one short line a minute, because a broken collector fails every batch. */
 export function createTracingWarner(logger: Pick<Logger, 'warn'>): (complaint: unknown) => void {
   const lines = createRateLimiter({ perMinute: 1, burst: 1 });
-  // An export runs in the context of whichever request began its batch, but is no part of that trace.
+  // An export runs in the context of whichever request began its batch, but isn't part of that trace.
   return AsyncLocalStorage.bind((complaint: unknown) => {
     if (lines.take('line').allowed)
       logger.warn({ reason: clipText(reasonOf(String(complaint)), REASON_CHARACTERS) }, 'tracing failed');

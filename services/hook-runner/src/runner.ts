@@ -33,7 +33,7 @@ export type Runner = {
   run: Run;
   /** Whether an event currently has any hooks. Also true if its folder cannot be listed. */
   hasHooks(event: HookEventName): Promise<boolean>;
-  /** Returns a test of whether any hook wants the service event on a NATS subject. If none can be listed, all pass. */
+  /** Returns a filter for the NATS subjects that some hook wants. If the folder cannot be listed, all pass. */
   readFilter(): Promise<(subject: string) => boolean>;
   /** Looks up a finished run, however old it is. */
   ended(id: string): RunRecord | undefined;

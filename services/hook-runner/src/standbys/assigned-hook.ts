@@ -10,9 +10,9 @@ import type { Telemetry } from '../telemetry.ts';
 import type { Message } from './messages.ts';
 
 export const SHARED_EVENT = 'external-event';
-/** A message can set no other variable, such as PATH. */
+/** The only variables that a message may set, so that it cannot change PATH, for example. */
 const VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters), 'TRACEPARENT', 'TRACESTATE'];
-/** The history shows only the end of a hook's output. The whole of it is in the standby's log. */
+/** The history shows only the end of a hook's output. The standby logs all of it. */
 const REPORTED_CHARACTERS = 8192;
 
 export type AssignedParts = {

@@ -22,7 +22,7 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
   const job = randomUUID();
   const reserved = Promise.withResolvers<boolean>();
   const ended = Promise.withResolvers<HookEnd | undefined>();
-  /** Silence is counted in questions, so that a stall of the leader is not blamed on the standby. */
+  /** Counts requests instead of seconds, so that a leader that stalls doesn't blame the standby. */
   let unanswered = 0;
   const giveUp = (): void =>
     ended.resolve(

@@ -26,7 +26,7 @@ export type Slots = {
   take(hook: string | undefined): Promise<Slot>;
 };
 
-/** Counts the hooks on each runner. Only the leader hands them out, so it needn't ask who is busy. */
+/** Counts the hooks on each runner. Only the leader hands them out, so it doesn't have to ask who is busy. */
 export function createSlots(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffers'>): Slots {
   const own: Load = { slots: ownSlots, used: 0 };
   const standbys = new Map<string, Standby>();
