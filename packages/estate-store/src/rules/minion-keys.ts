@@ -1,10 +1,10 @@
 import type { MinionStateRow } from '../records/minion-states.ts';
 
-/** One host's last word on a minion's Salt key. The fingerprint outlives the key, so that a new one is noticed. */
+/** One host's latest report on a minion's Salt key. The fingerprint outlives the key, so that a new one is noticed. */
 type Listing = { host: string; fingerprint?: string | undefined; isAbsent?: true };
 
 /**
- * Returns the row after a host has reported on the minion's key, or the same object if that is no news.
+ * Returns the row after a host has reported on the minion's key, or the same object if nothing changed.
  * @param key undefined if the host doesn't have it
  * @param hosts the hosts of the master that have not been forgotten
  */
@@ -15,7 +15,8 @@ export function applyKey(
 ): MinionStateRow {
   const before: Listing[] = JSON.parse(row.keys ?? '[]');
   const own = before.find((one) => one.host === host);
-  if (key === undefined && own === undefined) return row;
+  // A repeated absence must not overrule a later request, which may come from salt-ssh or a host without the engine.
+  if (key === undefined && (own === undefined || own.isAbsent)) return row;
   const fingerprint = key?.fingerprint ?? own?.fingerprint;
   const listings: Listing[] = [
     // A forgotten host is dropped only while another one has the key, so forgetting it makes nothing gone.
