@@ -82,10 +82,11 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
 async function sendList(file: string, { config, bus, store, telemetry }: RefreshDeps): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
   const { byMaster, bad } = parseRefreshList(await readFile(file, 'utf8'));
-  const count = [...byMaster.values()].reduce((sum, minions) => sum + minions.length, 0);
+  const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
+  const count = names.length;
   if (bad > 0) telemetry.refreshUnreadable(generation, bad);
   if (Date.now() - (await stat(file)).mtimeMs > config.refreshKeepMs) {
-    store.noteRefresh(generation, 'dropped');
+    store.noteRefresh(generation, 'dropped', names);
     telemetry.refreshDropped(generation, count);
   } else {
     for (const [master, minions] of byMaster) {
@@ -95,7 +96,7 @@ async function sendList(file: string, { config, bus, store, telemetry }: Refresh
       }
     }
     if (count > 0) {
-      store.noteRefresh(generation, 'notified');
+      store.noteRefresh(generation, 'notified', names);
       telemetry.refreshTold(generation, byMaster.size, count);
     }
   }

@@ -217,8 +217,15 @@ export const hooksGeneration = defineEndpoint({
   server: 'hook-runner',
   callers: ['pillar-api'],
   /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
-  request: z.strictObject({ id: zTime, explained: z.boolean().optional() }),
-  response: zGenerationDetail,
+  request: z.strictObject({
+    id: zTime,
+    explained: z.boolean().optional(),
+    check_queue: z.boolean().optional(),
+  }),
+  response: zGenerationDetail.extend({
+    /** Whether the hooks queued a refresh for every updated minion. Present only if `check_queue` is set. */
+    is_fully_queued: z.boolean().optional(),
+  }),
 });
 
 /** A top-level key that differs between two compiled pillars. */

@@ -71,9 +71,23 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const [run] = viewRuns({ limit: 1, event: FOLDER }, store).runs;
   const ran = run?.results.map(({ hook, status }) => `${hook} ${status}`);
   const said = run?.results.flatMap(({ message }) => (message === '' ? [] : [message]));
-  const { failed } = viewGenerationDetail({ id: ID }, generations);
+  const { failed, is_fully_queued: isFullyQueued } = viewGenerationDetail(
+    { id: ID, check_queue: true },
+    generations,
+  );
   const message = await readFile(infoFiles(dir).failure, 'utf8').catch(() => '');
-  return { log, before, told, ran, notRun: run?.not_run, said, failed, message, atEnd: store.history(1)[0] };
+  return {
+    log,
+    isFullyQueued,
+    before,
+    told,
+    ran,
+    notRun: run?.not_run,
+    said,
+    failed,
+    message,
+    atEnd: store.history(1)[0],
+  };
 }
 
 test("Salt is notified even if a user's hook fails, and the history lists the hooks that did not run", async () => {
@@ -92,6 +106,14 @@ test('if the refresh hook itself fails, Salt is still notified and the other hoo
   const { told, ran } = await generateWith({ '50-salt-refresh-pillar': 'exit 1', '60-after': 'exit 0' });
   assert.deepEqual(told, [['a']]);
   assert.deepEqual(ran, ['50-salt-refresh-pillar error', '60-after ok']);
+});
+
+test('a refresh is not fully queued if a customized hook leaves out an updated minion', async () => {
+  assert.equal((await generateWith({})).isFullyQueued, true);
+  const { told, isFullyQueued } = await generateWith({
+    '50-salt-refresh-pillar': 'echo east/canary > "$COLONNADE_REFRESH_DIR/$RUDDER_GENERATION_DATETIME"',
+  });
+  assert.deepEqual([told, isFullyQueued], [[['canary']], false]);
 });
 
 test('Salt is not notified if the refresh hook is disabled', async () => {

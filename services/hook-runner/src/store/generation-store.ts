@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { TouchedMinion } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
 import type { SharedPolicies } from './shared-policies.ts';
@@ -98,7 +99,10 @@ export type GenerationStore = {
    * @returns those that have been orphaned for at least `forMs`
    */
   lost(minions: readonly MinionName[], forMs: number): readonly MinionName[];
-  noteRefresh(generation: string, outcome: 'notified' | 'dropped'): void;
+  /** @param minions the list that was queued, as `master/id` */
+  noteRefresh(generation: string, outcome: 'notified' | 'dropped', minions: readonly string[]): void;
+  /** Whether the list that was sent or dropped had exactly the updated minions. A customized hook may queue fewer. */
+  isFullyQueued(record: GenerationRecord): boolean;
   /** Returns generations newest first, optionally only those older than `before`. */
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
@@ -109,6 +113,10 @@ export type GenerationStore = {
   nextUnpublished(): string | undefined;
   notePublished(id: string): void;
 };
+
+/** A list's digest has its own row in `refreshes`, because a new column would prevent a rollback to 0.5.0. */
+const listKeyOf = (generation: string) => `${generation}/list`;
+const digestOfList = (minions: readonly string[]) => hash('sha256', minions.toSorted().join('\n'));
 
 export function createGenerationStore(
   db: Database,
@@ -148,13 +156,12 @@ export function createGenerationStore(
         for (const { minion, inMs, ...how } of again) touches.add(touchOf(minion), { ...how, inMs });
       }),
     ...recordsOf(db),
-    noteRefresh: (generation, outcome) =>
-      write(() =>
-        db.run(
-          'INSERT OR REPLACE INTO refreshes (generation, outcome, at_ms) VALUES (?, ?, ?)',
-          ...[generation, outcome, nowMs()],
-        ),
-      ),
+    noteRefresh: (generation, outcome, minions) =>
+      write(() => {
+        const put = 'INSERT OR REPLACE INTO refreshes (generation, outcome, at_ms) VALUES (?, ?, ?)';
+        db.run(put, generation, outcome, nowMs());
+        db.run(put, listKeyOf(generation), digestOfList(minions), nowMs());
+      }),
     forgetBefore: (ms) =>
       write(() => {
         db.run('DELETE FROM generations WHERE id < ?', new Date(ms).toISOString());
@@ -165,8 +172,11 @@ export function createGenerationStore(
 
 function recordsOf(
   db: Database,
-): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'unrefreshed'> {
+): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'unrefreshed' | 'isFullyQueued'> {
   return {
+    isFullyQueued: ({ id, updated }) =>
+      db.get<{ outcome: string }>('SELECT outcome FROM refreshes WHERE generation = ?', listKeyOf(id))
+        ?.outcome === digestOfList(updated),
     unrefreshed: (since) =>
       db
         .all<{ record: string }>(

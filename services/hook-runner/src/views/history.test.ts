@@ -17,7 +17,7 @@ const viewOf = (updated: readonly string[], failed: GenerationRecord['failed']) 
     failed,
     reason: 'some minions keep their old policies',
   };
-  return viewGenerationDetail({ id: ID }, { find: () => record });
+  return viewGenerationDetail({ id: ID }, { find: () => record, isFullyQueued: () => false });
 };
 const names = (count: number, id = 'web') => Array.from({ length: count }, (_, i) => `east/${id}-${i}`);
 
@@ -133,7 +133,11 @@ test('a finished generation reports a failed end hook and its output', () => {
   ];
   const findRun = (id: string) =>
     id === `generation:${ID}:policy-generation-finished` ? ({ results } as unknown as RunRecord) : undefined;
-  const { status, reason } = viewGenerationDetail({ id: ID }, { find: () => record }, findRun);
+  const { status, reason } = viewGenerationDetail(
+    { id: ID },
+    { find: () => record, isFullyQueued: () => false },
+    findRun,
+  );
   assert.deepEqual(
     [status, reason],
     ['finished', 'policy-generation-finished/20-tell: exit code 1: no mail server'],

@@ -76,8 +76,8 @@ export function viewGenerations(
 
 /** @throws ColonnadeError `not_found`, `unavailable` */
 export function viewGenerationDetail(
-  { id, explained }: z.output<typeof hooksGeneration.request>,
-  store: Pick<GenerationStore, 'find'>,
+  { id, explained, check_queue }: z.output<typeof hooksGeneration.request>,
+  store: Pick<GenerationStore, 'find' | 'isFullyQueued'>,
   findRun: RunStore['ended'] = () => undefined,
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
@@ -103,6 +103,7 @@ export function viewGenerationDetail(
     }),
     ...(record.refresh === undefined ? {} : { refresh: record.refresh }),
     ...(explained ? { causes: record.causes, timing: record.timing } : {}),
+    ...(check_queue ? { is_fully_queued: store.isFullyQueued(record) } : {}),
     updated,
     failed,
     names_left_out: all - updated.length - failed.length,

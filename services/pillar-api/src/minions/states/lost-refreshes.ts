@@ -23,17 +23,19 @@ export function watchRefreshes({
   store: Pick<EstateStore, 'findMinionStates'>;
   bus: Pick<Bus, 'request'>;
 }): FindLostRefreshes {
-  /** Whether each generation's hook asked Salt to refresh. If it didn't, the operator decides when minions change. */
+  /** Whether each generation's hook queued all of its minions. If not, the operator decides when they change. */
   const wasAsked = new Map<string, boolean>();
 
   async function lookUp(id: string): Promise<void> {
     try {
-      const { refresh } = await bus.request(hooksGeneration, { id }, startCall(BUDGET_MS));
-      if (refresh !== 'waiting') wasAsked.set(id, refresh === 'notified' || refresh === 'dropped');
+      const found = await bus.request(hooksGeneration, { id, check_queue: true }, startCall(BUDGET_MS));
+      if (found.refresh !== 'waiting') wasAsked.set(id, found.is_fully_queued === true);
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError)) throw thrown;
       // A long generation is not found while it runs, and an old one once it has been removed.
       if (thrown.code === 'not_found' && Date.now() - Date.parse(id) > 86_400_000) wasAsked.set(id, false);
+      // Up to 0.5.0, hook-runner refuses the question and doesn't record which minions were queued.
+      else if (thrown.code === 'bad_request') wasAsked.set(id, false);
       // An absent hook-runner has its own health check, and the next call asks again.
       else if (thrown.code !== 'not_found' && !thrown.retryable) throw thrown;
     }

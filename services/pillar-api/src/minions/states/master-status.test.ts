@@ -24,10 +24,9 @@ async function start(ids: readonly string[] = ['web']) {
   const store = owned.use(await openSqliteStore({ path }));
   await writeTick(store, putMaster(master), ...ids.map((id) => putMinion(master, id)));
   const clock = await readClock(store);
-  /** Without `refresh`, hook-runner is down. */
-  const report = (status: Partial<MasterStatus>, refresh?: string) => {
-    const request = async () =>
-      refresh ? { refresh } : Promise.reject(new ColonnadeError('unavailable', 'down'));
+  /** `answer` is hook-runner's description of any generation, or its error. */
+  const report = (status: Partial<MasterStatus>, answer: object = {}) => {
+    const request = async () => (answer instanceof Error ? Promise.reject(answer) : answer);
     const findLost = watchRefreshes({ store, bus: { request } as unknown as Bus });
     return answerStatus({ store, findLost }, { master, host: 'a', at_ms: Date.now(), ...status }, clock);
   };
@@ -36,7 +35,7 @@ async function start(ids: readonly string[] = ['web']) {
   return { store, clock, report, rowOf, readMaster, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
-test('a refresh is repeated only if its hook asked for it, and long lists come in pages', async () => {
+test('a refresh is repeated only if its hook queued every minion, and long lists come in pages', async () => {
   const ids = Array.from({ length: 1001 }, (_, i) => `${1000 + i}`);
   await using world = await start(ids);
   const verdicts = ids.map((id) => ({
@@ -49,11 +48,16 @@ test('a refresh is repeated only if its hook asked for it, and long lists come i
     outcomes: ids.map((id) => ({ master, id, at_ms: 1, clock: 0 })),
     generation: { id: new Date(Date.now() - 11 * MINUTE_MS).toISOString(), verdicts },
   });
-  for (const refresh of ['off', 'waiting', undefined])
-    assert.deepEqual((await world.report({ summary }, refresh)).behind, []);
-  const { behind, behind_after } = await world.report({ summary }, 'dropped');
+  for (const answer of [
+    ...['off', 'waiting', 'notified'].map((refresh) => ({ refresh, is_fully_queued: false })),
+    new ColonnadeError('unavailable', 'down'),
+    new ColonnadeError('bad_request', 'an earlier release'),
+  ])
+    assert.deepEqual((await world.report({ summary }, answer)).behind, []);
+  const queued = { refresh: 'notified', is_fully_queued: true };
+  const { behind, behind_after } = await world.report({ summary }, queued);
   assert.deepEqual(behind, ids.slice(0, -1));
-  assert.deepEqual(await world.report({ summary: { ...summary, behind_after } }, 'notified'), {
+  assert.deepEqual(await world.report({ summary: { ...summary, behind_after } }, queued), {
     behind: ['2000'],
   });
 
@@ -77,6 +81,19 @@ test("a reported failure replaces neither a merger's own reason nor a later succ
   assert.equal(await fail('timeout', 500), "the master's host a got no reply in time");
   await noteMinions(world.store, { outcomes: [{ ...outcome, at_ms: nowMs, clock: 1 }] });
   assert.equal(await fail('timeout', 500), undefined);
+});
+
+test('a minion that is still served after its key was deleted does not become gone again', async () => {
+  await using world = await start();
+  const { store, clock } = world;
+  const goneAfter = async (nowMs: number, id: string) => {
+    await store.noteMinions({ clock, nowMs, status: { master, host: 'a', keys: { accepted: [{ id }] } } });
+    return (await world.rowOf('web'))?.goneAtMs;
+  };
+  assert.deepEqual([await goneAfter(1, 'web'), await goneAfter(2, 'other')], [undefined, 2]);
+  await noteMinions(store, { outcomes: [{ master, id: 'web', at_ms: 3, clock: 1 }] });
+  assert.equal(await goneAfter(4, 'other'), undefined);
+  assert.deepEqual([await goneAfter(5, 'web'), await goneAfter(6, 'other')], [undefined, 6]);
 });
 
 test('silence counts only while Colonnade can listen, and a working master forgets a silent host', async () => {
