@@ -13,7 +13,8 @@ import { ruleHolds } from './holds.ts';
 const facts: InventoryFacts = decodeTree(
   zInventoryFacts,
   parseValue(`{"hostname":"web-1.example","os":{"name":"Debian","version":"13"},"ips":["192.0.2.1","2001:db8::1"],
-    "roles":["web","edge"],"properties":{"rack":{"row":4,"dc":"fra"},"load":1.0,"spare":false,"tags":[],"nothing":null}}`),
+    "roles":["web","edge"],"properties":{"rack":{"row":4,"dc":"fra"},"load":1.0,"spare":false,"tags":[],"nothing":null,
+    "disks":["sda","sdb"]}}`),
 );
 const read = (text: string): CollectionRule => decodeTree(zCollectionRule, parseValue(text));
 const holds = (text: string) => ruleHolds(read(text), { master: 'east', id: 'web-1', facts });
@@ -36,6 +37,11 @@ describe('a rule applied to an inventory', () => {
     ['{"field":"minion_id","op":"glob","pattern":"web-?"}', true],
     ['{"field":"master","op":"in","values":["west","east"]}', true],
     ['{"field":"agent_type","op":"in","values":["salt"]}', false],
+    ['{"field":"properties.disks._1","op":"eq","value":"sdb"}', true],
+    ['{"field":"properties.tags._length","op":"eq","value":0}', true],
+    // Existing rules may have these fields, and must not gain members.
+    ['{"field":"properties.disks.1","op":"exists"}', false],
+    ['{"field":"properties.disks.length","op":"exists"}', false],
     ['{"field":"roles","op":"eq","value":"edge"}', true],
     ['{"field":"roles","op":"ne","value":"edge"}', false],
     ['{"field":"ips","op":"glob","pattern":"2001:db8:*"}', true],

@@ -110,8 +110,8 @@ export function factOf(field: string, facts: InventoryFacts): Value | undefined 
 function propertyOf(properties: Value | undefined, path: readonly string[]): Value | undefined {
   return path.reduce<Value | undefined>((at, key) => {
     if (typeof at !== 'object' || at === null) return undefined;
-    if (Array.isArray(at))
-      return key === 'length' ? BigInt(at.length) : /^\d+$/u.test(key) ? at[Number(key)] : undefined;
-    return Object.hasOwn(at, key) ? at[key] : undefined;
+    if (!Array.isArray(at)) return Object.hasOwn(at, key) ? at[key] : undefined;
+    if (key === '_length') return BigInt(at.length);
+    return /^_\d+$/u.test(key) ? at[Number(key.slice(1))] : undefined;
   }, properties);
 }

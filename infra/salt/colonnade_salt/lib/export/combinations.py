@@ -87,8 +87,9 @@ def _conditions(path: tuple[Any, ...], value: object) -> Iterator[dict[str, Any]
         yield from ({"field": one, "op": "absent"} for one in (field, f"{field}.{rules.LENGTH}"))
         yield from [{"field": field.rpartition(".")[0], "op": "exists"}] * (len(path) > 1)
     elif isinstance(value, list):
-        for key, item in ((rules.LENGTH, len(value)), *enumerate(value)):
-            yield from _conditions((*path, str(key)), item)
+        yield from _conditions((*path, rules.LENGTH), len(value))
+        for at, item in enumerate(value):
+            yield from _conditions((*path, f"_{at}"), item)
     elif type(value) in (str, int, bool) and len(text_of(value)) <= _LONGEST_VALUE:
         yield {"field": field, "op": "eq", "value": value}
     else:

@@ -8,7 +8,7 @@ from ..inventory import as_list
 
 GRAINS = "properties.grains."
 # In a rule's field, this key gives the number of items in a list.
-LENGTH = "length"
+LENGTH = "_length"
 # Colonnade's limits on a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
 # This many ids fit into one rule, alongside the condition on the master.
@@ -181,7 +181,7 @@ def grain_at(grains, path):
     """Return the grain at this path, or None if there is none."""
     for key in path:
         if isinstance(grains, list):
-            grains = {LENGTH: len(grains), **{str(at): item for at, item in enumerate(grains)}}
+            grains = {LENGTH: len(grains), **{f"_{at}": item for at, item in enumerate(grains)}}
         grains = grains.get(key) if isinstance(grains, dict) else None
     return grains
 
