@@ -396,6 +396,34 @@ describe("an operator's daily work", () => {
     );
   });
 
+  test('--like asks about secrets on a terminal, but only after an export with stops', async () => {
+    const load = async (...records: object[]) => {
+      await privateFile(cli.dir, 'like.json', JSON.stringify(records));
+      await run('import like.json --yes');
+    };
+    const like = (rest: string, typed = '') =>
+      runAsOnTerminal(`minion add north --like a ${rest}`.split(' '), { env: cli.env, cwd: cli.dir, typed });
+    await load(
+      { kind: 'master', id: 'north' },
+      { kind: 'collection', id: 'vpn', name: 'vpn' },
+      {
+        kind: 'pillar',
+        tgt_type: 'collection',
+        collection_id: 'vpn',
+        name: 'psk',
+        value: 'x',
+        is_secret: true,
+      },
+      { kind: 'minion', master: 'north', id: 'a', collections: ['vpn'] },
+    );
+    assert.match((await like('b')).output, /grant these secrets: psk.*1 of 1 minion changed/su);
+    await load({ kind: 'collection', id: 'north.00-stops', name: 'Stops' });
+    assert.match((await like('c', 'no\n')).output, /psk\. Continue\?.*nothing was done/su);
+    assert.match((await like('c', 'yes\n')).output, /1 of 1 minion changed/u);
+    assert.match((await like('d --yes')).output, /1 of 1 minion changed/u);
+    await run('minion add north e --like a');
+  });
+
   test('a dry run of "minion add" tells even a viewer what would be refused, and how much it checked', async () => {
     const ids = Array.from({ length: 101 }, (_, i) => `dry-${i}`);
     const records = [

@@ -159,6 +159,15 @@ test('minion add --like copies memberships in their order, and says what it cann
   assert.deepEqual((await run('--like web-1', known)).changes, [
     `PUT ${NEW} {"collections":["linux","shop","mine"]}`,
   ]);
+  const failure = (status: number, code: string) => ({ status, body: { code, detail: code, status } });
+  const limited = await run('--like web-1', {
+    'GET /collections/shop': { body: { id: 'shop', parent_id: 'all', ancestors: [] } },
+    'GET /collections/all': failure(403, 'forbidden'),
+    'GET /collections/salt.00-stops': failure(403, 'forbidden'),
+  });
+  assert.deepEqual(limited.changes, unknown.changes);
+  const failed = await run('--like web-1', { 'GET /collections/salt.00-stops': failure(500, 'internal') });
+  assert.deepEqual(failed.changes, []);
   const tried = await run('--like web-1 --dry-run', known);
   assert.deepEqual([tried.thrown, tried.changes], [undefined, []]);
   assert.match(String((await run('--yes')).thrown), /--collection or --like/u);

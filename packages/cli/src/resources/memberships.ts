@@ -136,7 +136,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   if (!json)
     await showTable(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
   const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
-  if (model) await confirmSecrets(session, changes, dryRun || yes);
+  if (model) await confirmSecrets(session, changes, dryRun || yes || !model.hasStops);
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
       await confirmLoss(
@@ -173,7 +173,7 @@ async function findLifts(
   return lifts;
 }
 
-/** Without a terminal it only lists them, because --like has never required --yes. */
+/** Existing scripts pass no --yes, so this asks only on a terminal, and only after an export with stops. */
 async function confirmSecrets(session: Session, changes: readonly Change[], isConfirmed: boolean) {
   const joined = changes.flatMap(({ before, after }) => after.filter((id) => !before.includes(id)));
   const { secrets } = await withinRate(session, () => readGrants(session.api(), joined));

@@ -1,5 +1,12 @@
 import type { Answer, Api } from '@colonnade/api-client';
-import { collectionEnv, isStopName, LIMITS, minionEnv, STOPS_MARKER } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  collectionEnv,
+  isStopName,
+  LIMITS,
+  minionEnv,
+  STOPS_MARKER,
+} from '@colonnade/contracts';
 import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
 
 export type Pillar = Answer<'POST /pillars/search'>['items'][number];
@@ -17,8 +24,8 @@ export async function readModel(api: Api, master: string, id: string) {
   for (const one of collections)
     if ((await api.call('GET /collections/:id', { params: { id: one } })).rule !== undefined) ruled.push(one);
   const names = (await readScope(api, minionEnv(id, master))).map(({ name }) => name);
-  const marker = await api.tryCall('GET /collections/:id', { params: { id: master + STOPS_MARKER } });
-  const older = marker ? [] : collections.filter((one) => one.startsWith(`${master}.sls.`));
+  const hasStops = await readHasStops(api, master);
+  const older = hasStops ? [] : collections.filter((one) => one.startsWith(`${master}.sls.`));
   const doubts = [
     [
       `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,
@@ -31,17 +38,28 @@ export async function readModel(api: Api, master: string, id: string) {
     ],
   ] as const;
   const warnings = doubts.flatMap(([what, some]) => (some.length > 0 ? `${what}: ${some.join(', ')}` : []));
-  return { master, id, collections, byRule, hasStops: marker !== undefined, warnings };
+  return { master, id, collections, byRule, hasStops, warnings };
+}
+
+async function readHasStops(api: Api, master: string): Promise<boolean> {
+  try {
+    await api.call('GET /collections/:id', { params: { id: master + STOPS_MARKER } });
+    return true;
+  } catch (thrown) {
+    // A token that is limited to some collections can still copy those.
+    if (thrown instanceof ColonnadeError && ['not_found', 'forbidden'].includes(thrown.code)) return false;
+    throw thrown;
+  }
 }
 
 /** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
 export async function readGrants(api: Api, collections: readonly string[]) {
   const pillars: Pillar[] = [];
   const ids = new Set(collections);
-  // The loop also visits the parents that are added along the way.
+  // The loop also visits the ancestors that it adds. They leave out any that the token can't read.
   for (const id of ids) {
-    const { parent_id: parent, owner } = await api.call('GET /collections/:id', { params: { id } });
-    if (parent) ids.add(parent);
+    const { ancestors = [], owner } = await api.call('GET /collections/:id', { params: { id } });
+    for (const ancestor of ancestors) ids.add(ancestor.id);
     pillars.push(...(await readScope(api, collectionEnv(id, owner))));
   }
   return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };

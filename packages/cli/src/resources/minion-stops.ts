@@ -78,20 +78,11 @@ async function findLifting(api: Api, model: Model, minion: Minion, stop: string)
   return ofFiles.filter((id) => !present.has(fileOf(id)));
 }
 
-/** A grain such as a serial number gives each minion a collection to itself, so its secrets are not shared ones. */
+/** A grain such as a serial number can give a minion a collection to itself, whose secrets are then its own. */
 async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]): Promise<boolean> {
-  const isAnyShared = async (some: readonly string[]) => {
-    for (const collection of some)
-      if ((await api.call('GET /minions', { query: { master, collection, limit: '2' } })).items.length > 1)
-        return true;
-    return false;
-  };
-  for (const id of ids) {
-    const { secrets, pillars } = await readGrants(api, [id]);
-    if (secrets.length === 0) continue;
-    const followsGrains = pillars.some(({ name }) => isStopName(name) && !name.endsWith('/fails'));
-    const all = followsGrains ? (await api.readAll('GET /collections', {})).map((one) => one.id) : [];
-    if (!(await isAnyShared([id, ...all.filter((one) => fileOf(one) === fileOf(id))]))) return true;
+  for (const collection of ids) {
+    const { items } = await api.call('GET /minions', { query: { master, collection, limit: '2' } });
+    if (items.length < 2 && (await readGrants(api, [collection])).secrets.length > 0) return true;
   }
   return false;
 }
