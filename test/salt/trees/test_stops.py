@@ -99,7 +99,7 @@ class Stops(unittest.TestCase):
         self.assert_as_salt(master.change, "web4", QA)
 
     def test_an_unproved_file_follows_the_grains_that_it_reads(self):
-        master = master_of(STAGES, WEB)
+        master = master_of(STAGES, {**WEB, "web6": DEV})
         report = self.moved(master)
         self.assert_as_salt(master.change, "web2", DEV)
         self.assert_as_salt(master.change, "web2", PROD)
@@ -146,7 +146,7 @@ class Stops(unittest.TestCase):
 
     def test_a_secret_for_a_serial_number_is_not_copied(self):
         files = {"top.sls": "base: {'*': [disk]}", "disk.sls": "disk: {password: Lk81kQp0Lm3n{{ grains.serial }} }"}
-        master = master_of(files, {"db1": {"serial": "a"}, "db2": {"serial": "b"}})
+        master = master_of(files, {"db1": {"serial": "a"}, "vm1": {"serial": "none"}, "vm2": {"serial": "none"}})
         self.moved(master)
         self.assert_stopped("disk.sls reads the grain serial", master.add, "db3", {"serial": "c"})
         self.assertIn("a secret that only db1 has", like(master, "db3", "db1"))
@@ -181,6 +181,26 @@ class Stops(unittest.TestCase):
         self.assert_stopped("b.sls", master.add, "out2", {})
         like(master, "out2", "out1")
         self.assertEqual(master.pillar_of("out2"), {"a": 1})
+
+    def test_a_host_with_too_many_collections_is_stopped(self):
+        top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}
+        files = {f"{name}.sls": f"{name}: 1" for [name] in top.values()}
+        files["top.sls"] = json.dumps({"base": top})
+        master = master_of(files, {"web1": {"roles": ["r0"]}})
+        frozen = [f"sls.{file.removesuffix('.sls')}" for file in self.moved(master)["frozen"]]
+        roles = [f"r{at}" for at in range(64)]
+        self.assert_stopped("this minion matches more than 64", master.add, "web2", {"roles": roles}, frozen)
+        self.assert_as_salt(master.add, "web3", {"roles": roles[:50]})
+
+    def test_a_host_is_stopped_until_its_grains_arrive(self):
+        files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [b]}", "a.sls": "open: true", "b.sls": "open: false"}
+        master = master_of(files, {"web1": PROD})
+        del master.opts["colonnade"]["inventory_token_file"]
+        self.moved(master)
+        self.assert_stopped("the files read the grain stage.*colonnade.inventory", master.pillar_of, "web2")
+        self.assert_as_salt(master.add, "web2", PROD)
+        self.assert_as_salt(master.add, "web3", {})
+        self.assertEqual(master.pillar_of(master.opts["id"]), {"open": True})
 
     def test_a_missing_file_stops_its_hosts(self):
         files = {

@@ -10,9 +10,9 @@ from .layers import Layer
 from .plan import Plan
 from .rules import grain_at, holds, is_understood
 
-_LIMIT = 64
+LIMIT = 64
 # Every minion also joins `00-merge` and `00-shared`.
-ROOM = _LIMIT - 2
+ROOM = LIMIT - 2
 
 
 def doubt_crowding(layers: list[Layer], plan: Plan, estate: Estate, follows_top: bool = False) -> None:
@@ -44,7 +44,7 @@ def doubt_crowding(layers: list[Layer], plan: Plan, estate: Estate, follows_top:
             else:
                 grown.append([rule])
         if len(grown) > room:
-            layer.distrust(f"may put a minion into more than {_LIMIT} collections")
+            layer.distrust(f"may put a minion into more than {LIMIT} collections")
         else:
             groups = grown
             placed.update(of_layers[layer])

@@ -143,6 +143,9 @@ def export_estate(opts, token_file, **arguments):
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof)
+        if "inventory_token_file" not in options:
+            stops.require_inventory(opts["id"])
+        stops.require_room()
         stop_records = list(stops.records())
     records = list(_records(estate, plan, options, earlier))
     lines = ((line, one) for line, one in enumerate(records, 1) if one["kind"] == "pillar")

@@ -12,7 +12,7 @@ from typing import Any
 from . import rules
 from .collection import LIFT, NOT_PROVED, STOP, Collection, stop_name
 from .combinations import Combinations
-from .crowding import ROOM
+from .crowding import LIMIT, ROOM
 from .estate import Estate
 from .layers import Layer
 from .naming import Names
@@ -61,6 +61,35 @@ class Stops:
                 lifting = [] if layer.proof["is_lenient"] or layer.is_of_one_host else self._plan.of_file[layer.file]
                 self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
         self._spare_crowded()
+
+    def require_inventory(self, runner_id: str) -> None:
+        """No rule on grains matches a minion without an inventory, not even a stop's. A runner never has one."""
+        ruled = (one.rule for one in self._plan.collections.values() if one.rule)
+        if self._is_partial or not (grains := {name for rule in ruled for name in rules.grains_in(rule)}):
+            return
+        why = f"the files read {_grains(grains)}, and this minion has no inventory"
+        step = "Run salt-run colonnade.inventory, or set the option inventory_token_file"
+        is_known = {"any": [{"field": rules.GRAINS + min(grains), "op": op} for op in ("exists", "absent")]}
+        self._stop_unless("inventory", f"{why}. {step}", [runner_id], is_known)
+        self.lines.append(f"{_TOP}: a host without an inventory")
+
+    def require_room(self) -> None:
+        """Past the limit, a minion loses the collection that lifts this stop before it loses any file."""
+        if not self._is_partial and len(self._plan.collections) > ROOM:
+            why = f"this minion matches more than {LIMIT} collections. Remove it from some, or export again"
+            self._stop_unless("room", why, [])
+            self.lines.append(f"{_TOP}: a host in more than {LIMIT} collections")
+
+    def _stop_unless(self, label: str, message: str, spared: list[str], *conditions: dict[str, Any]) -> None:
+        """Stop every minion, and lift the stop in a collection that sorts after those of the files."""
+        master, name = self._plan.master, f"{stop_name('top')}/{label}"
+        # Today's minions keep their files even if two more collections don't fit.
+        spared = [*spared, *(minion for minion in self._plan.own if len(self._plan.joined(minion)) + 2 > ROOM)]
+        others = [{"not": rules.one_of("minion_id", sorted(spared))}] if spared else []
+        self._collection(label, *others).stops[name] = stop_of(message)
+        rule = rules.for_master(master, *others, *conditions)
+        lifting = self._plan.add(f"{master}.stop.{label}", f"Has {label}", self._estate.selected(rule), rule)
+        lifting.stops[name] = LIFT
 
     def base_of(self, layer: Layer) -> Collection:
         """Return the collection that lists all members of a frozen file."""
