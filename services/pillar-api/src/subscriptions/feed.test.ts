@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Inbox, StoredMessage } from '@colonnade/bus';
+import { SERVICE_EVENTS_STREAM as SOURCE, serviceEventSubject } from '@colonnade/contracts';
+import { type FeedParts, openFeed } from './feed.ts';
+import type { PageBus } from './pages.ts';
+import { createScan } from './scan.ts';
+import { SOURCES, type Subscriber } from './subscriber.ts';
+
+/** Opens a feed for `shop:wanted` on an empty stream. The test runs the rounds of the scan and the feed itself. */
+async function openShop(checkLease: () => void = () => {}) {
+  const stream: StoredMessage[] = [];
+  const received: string[] = [];
+  let lastSeq = 0;
+  const size = { messages: 0, createdMs: 1, maxAgeMs: 0, bytes: 0, maxBytes: 0 };
+  const bus: PageBus = {
+    readStreamEnds: async (name) => ({
+      ...size,
+      firstSeq: stream[0]?.seq ?? lastSeq + 1,
+      lastSeq: name === SOURCE ? lastSeq : 0,
+    }),
+    readStream: async (_, { from }) => stream.filter(({ seq }) => 'afterSeq' in from && seq > from.afterSeq),
+  };
+  const inbox: Pick<Inbox, 'openPosition' | 'put'> = {
+    openPosition: async () => ({ text: undefined, async write() {} }),
+    put: async (events) =>
+      void received.push(...events.map(({ payload }) => JSON.parse(String(payload)).type)),
+  };
+  const scan = createScan(bus, async () => {});
+  const parts = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedParts;
+  const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 1 }]));
+  const subscriber = {
+    service: 'billing',
+    id: 'one',
+    wants: { events: ['shop:wanted'] },
+    start,
+  } as Subscriber;
+  const fill = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
+  const round = { signal: new AbortController().signal, checkLease };
+  const feed = await openFeed({ ...parts, scan }, subscriber, { inbox: inbox as Inbox, fill }, round);
+  scan.listen(feed.notice);
+  await scan.read();
+  const publish = (type: string): void => {
+    const payload = Buffer.from(JSON.stringify({ specversion: '1.0', id: type, source: 'shop', type }));
+    stream.push({ seq: ++lastSeq, subject: serviceEventSubject('shop', type), storedAtMs: 1, payload });
+  };
+  return { stream, received, scan, feed, publish };
+}
+
+test('a feed that is behind does not skip its events along with a later page', async () => {
+  const { received, scan, feed, publish } = await openShop();
+  for (const type of ['wanted', 'other']) {
+    publish(type);
+    await scan.read();
+  }
+  await feed.fill();
+  assert.deepEqual(received, ['wanted']);
+});
+
+test('a hole among events that do not match gives a gap', async () => {
+  const { stream, received, scan, feed, publish } = await openShop();
+  for (const type of ['other', 'wanted', 'other']) publish(type);
+  stream.splice(1, 1);
+  await scan.read();
+  assert.equal(await feed.fill(), 'more', 'a remembered page ends at the hole');
+  await feed.fill();
+  assert.deepEqual(received, ['colonnade.subscription.gap.v1']);
+});
+
+test('a feed that has lost its lease adds nothing to the inbox', async () => {
+  const { received, scan, feed, publish } = await openShop(() => assert.fail('taken over'));
+  publish('wanted');
+  await scan.read();
+  await assert.rejects(feed.fill(), /taken over/u);
+  assert.deepEqual(received, []);
+});
