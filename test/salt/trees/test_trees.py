@@ -51,6 +51,7 @@ IDIOMS = {
     "mapped": "{% from 'map.jinja' import app with context %}{{ app | json }}",
     "loaded": "{% import_yaml 'areas.yaml' as areas %}{{ areas.get(grains.area | lower, 0) }}",
     "truth": "{% if grains.get('canary') %}new{% else %}old{% endif %}",
+    "filled": "{% if grains.get('cards') %}some{% else %}none{% endif %}",
     "presence": "{% if 'rack' in grains %}{{ grains.rack }}{% else %}nowhere{% endif %}",
     "lower": "[{{ grains.area | lower == 'south' }}, {{ grains.area == 'South' }}]",
     "short": "{% set host = grains.id.split('.')[0] %}[{{ host }}, {{ grains.id }}, {{ host == 'db1' }}]",
@@ -165,13 +166,15 @@ class Trees(unittest.TestCase):
         table = "{'all': {'port': 80}, 'Debian': {'user': 'www'}, 'RedHat': {'user': 'apache'} }"
         files["map.jinja"] = f"{{% set app = salt['grains.filter_by']({table}, base='all', merge={{'tls': 1}}) %}}"
         files["areas.yaml"] = "{north: 1, south: 2}"
-        usual = {**NORTH, "os_family": "Debian", "domain": "lan"}
-        master = Master(SETTINGS, files, {"web1": {**usual, "rack": "r1"}}, sent=["area", "canary", "rack"])
+        usual = {**NORTH, "os_family": "Debian", "domain": "lan", "cards": [1]}
+        master = Master(SETTINGS, files, {"web1": {**usual, "rack": "r1"}}, sent=["area", "canary", "cards", "rack"])
         self.assertEqual(unproved_of(report := self.moved(master)), {})
         for minion, grains in {
             "db1.lan": {"os": "Rocky", "os_family": "RedHat", "area": "SOUTH", "canary": True, "roles": ["web", "db"]},
             "db1": {"os": "Debian-edu", "area": "South", "canary": 0, "rack": None, "domain": ""},
             "db12.a.b": {"os": "debian", "os_family": "Suse", "area": "west", "canary": "yes", "rack": "r2"},
+            "gpu1": {"cards": [0, 1]},
+            "gpu2": {"cards": []},
         }.items():
             self.assert_guarantee(master, report, minion, {**usual, **grains})
 

@@ -128,9 +128,10 @@ def _of_grain(path: tuple, use: Use, survey: dict) -> tuple[list[Dimension], lis
     missing = [] if ":".join(path) in survey["always"] else [_Missing(count) for count in range(len(path))]
     presence = Dimension(path, (HAS, LACKS), op=PRESENT)
     is_flag = (use.is_condition or use.is_probed) and not (use.needs_scalar or use.items)
-    if is_flag and kinds <= {"bool", "int", "str", "list", "NoneType"}:
+    if is_flag and kinds <= {"bool", "int", "str", "NoneType"}:
         # A flag is written in many ways, so its rules don't rely on today's type.
-        values = [True, *[False] * use.is_condition, *[[]] * ("list" in kinds)]
+        # Lists are left out, because these rules would find the 0 in [0, 1] and call the list false.
+        values = [True, *[False] * use.is_condition]
         return [*[Dimension(path, (HAS, LACKS), op=TRUE)] * use.is_condition, presence], [*values, *missing]
     if len(kinds) != 1:
         reason = "{} has several types" if kinds else "no minion has {} yet"
