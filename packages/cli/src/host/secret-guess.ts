@@ -22,7 +22,7 @@ const PUBLIC_TEXT =
 const POINTER =
   /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|(?=(.*\/)?(users|accounts|roles|creds|credentials|passwords|secrets)\/)[a-z][\w.-]*(\/[a-z][\w.-]*){3,}|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 /** The argument `key` of a mine function such as grains.get. */
-const GRAIN_NAME = /^[a-z]{1,15}\d?([_:][a-z]{0,15}\d{0,3})*$/u;
+const GRAIN_NAME = /^([a-z]{1,15}|ipv?[46]|ec2)([_:][a-z]{0,15}\d{0,3})*$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;

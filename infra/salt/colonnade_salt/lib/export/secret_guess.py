@@ -45,7 +45,7 @@ _POINTER = re.compile(
     re.A,
 )
 # The argument `key` of a mine function such as grains.get.
-_GRAIN_NAME = re.compile(r"[a-z]{1,15}[0-9]?([_:][a-z]{0,15}[0-9]{0,3})*")
+_GRAIN_NAME = re.compile(r"([a-z]{1,15}|ipv?[46]|ec2)([_:][a-z]{0,15}[0-9]{0,3})*")
 _JOB_SETTING = re.compile(
     r"function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner"
 )
