@@ -28,6 +28,8 @@ _GRAINS = {
     "domain": ("lan", "example", ""),
     "serial": ("s1", "s2", "s3", "s4"),
 }
+# Every tree has this future minion, because a few random ones rarely reach the edge cases of the idioms.
+_AWKWARD = {"id": "Web1.lan", "site": "BER", "cores": 0, "gpu": True, "domain": ""}
 _SENT = ["site", "zone", "mem_total", "cores", "rack", "gpu", "net"]
 _READS = ("grains.{}", "grains['{}']", "grains.get('{}')", "salt['grains.get']('{}')")
 _CONFIGS = (
@@ -103,6 +105,7 @@ class Generator:
         self._top_tests = ("", "$test", "", "$test", "", "", "", "", "", "", "", "", "$tricky")[number % 13]
         for name in (*names, "top"):
             self.rewrite(name)
+        future[_AWKWARD["id"]] = {**today["web1"], **_AWKWARD}
         return tree
 
     def rewrite(self, name: str, is_hopeless: bool = False) -> None:
