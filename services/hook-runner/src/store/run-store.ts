@@ -199,9 +199,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           // No need to sync, because the process would not survive a power loss either.
           write(() => db.run(sql, pid, processBirth(pid) ?? null, run.id, hook), 'unsynced');
         },
-        // The next hook or the end of the run syncs a success. A power loss before then only makes it `unknown`.
-        ended: (result) =>
-          write(() => put(run, result.hook, result), result.status === 'ok' ? 'unsynced' : 'synced'),
+        ended: (result) => write(() => put(run, result.hook, result)),
       };
     },
     end: (run, { status, notRun, fault }) =>
