@@ -7,6 +7,7 @@ import tempfile
 import threading
 import time
 import types
+from unittest import mock
 import unittest
 
 from support import MASTER, PASSWORD, ModuleCase, RedisServer, free_port, wait_for
@@ -156,6 +157,16 @@ class Engine(ModuleCase):
             client.set("colonnade:bridge:alive", "1")
         self.module._retry(opts, retries)
         self.assertEqual(self.calls, ["turn"])
+
+    def test_a_retry_keeps_the_cached_pillar_that_its_probe_saw(self):
+        salt = mock.MagicMock()
+        run = salt.client.get_local_client().__enter__().cmd_iter_no_block
+        with mock.patch.dict("sys.modules", {"salt": salt, "salt.client": salt.client}):
+            for is_cached in (False, True):
+                for function in ("pillar.ls", "saltutil.refresh_pillar"):
+                    self.module._run_job({"pillar_cache": is_cached}, ["web-1"], function)
+        sent = [call.kwargs.get("kwarg") for call in run.call_args_list]
+        self.assertEqual(sent, [None, None, None, {"clean_cache": False}])
 
     def test_wrong_options_are_told_and_end_nothing(self):
         class Ended(Exception):

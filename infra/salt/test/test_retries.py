@@ -102,6 +102,25 @@ class Retrying(ModuleCase):
             self.wait(10)
             self.assertEqual((self.jobs, self.marked()), ([(PROBE, ["a"]), (REFRESH, ["a"])], ["a"]))
 
+    def test_an_outage_that_begins_while_a_probe_waits_prevents_the_refresh(self) -> None:
+        def run_job(minions: list[str], function: str) -> dict:
+            results = self.run_job(minions, function)
+            self.answer = {"$error": "overloaded"}
+            return results
+
+        for minion in "ab":
+            self.ask(minion)
+        self.answer, self.offline = {}, {"b"}
+        retries.Retries(self.opts, run_job, 2, 0).turn()
+        self.assertEqual(self.jobs, [(PROBE, ["a", "b"]), (PROBE, ["a"])])
+
+    def test_an_error_from_another_pillar_source_prevents_the_refresh(self) -> None:
+        self.ask("a")
+        for result in (["colonnade", "_errors"], [], "colonnade timed out"):
+            run_job = mock.Mock(return_value={"a": result})
+            retries.Retries(self.opts, run_job, 2, 0).turn()
+            run_job.assert_called_once_with(["a"], PROBE)
+
     def test_a_pillar_from_a_stale_inventory_is_not_delivered(self) -> None:
         self.ask("a")
         self.answer, self.before = {}, {PROBE: lambda: self.marks.write("a", "stale_inventory")}

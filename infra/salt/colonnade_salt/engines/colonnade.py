@@ -213,9 +213,11 @@ def _run_job(opts: dict, minions: list[str], function: str) -> dict[str, object]
     """Return the results that arrive in time. Salt itself waits for as long as any minion claims to be busy."""
     import salt.client
 
+    # A probe may have been answered from Salt's pillar cache, and then proves nothing about a fresh pillar.
+    kwarg = {"clean_cache": False} if function == FUNCTION and opts.get("pillar_cache") else None
     results, deadline = {}, time.monotonic() + JOB_LIMIT_S
     with salt.client.get_local_client(mopts=opts) as client:
-        for returned in client.cmd_iter_no_block(minions, function, tgt_type="list"):
+        for returned in client.cmd_iter_no_block(minions, function, tgt_type="list", kwarg=kwarg):
             if returned:
                 results.update({minion: one.get("ret") for minion, one in returned.items()})
             elif time.monotonic() > deadline:

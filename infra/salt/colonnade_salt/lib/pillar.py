@@ -90,7 +90,7 @@ def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline
     """
     Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
 
-    Returns the reply, and whether it is known to come from the wrong inventory all the same.
+    Returns the reply, and whether it had to be merged from another inventory.
     """
     was_resent = False
     while inventory is not None and inventory.digest:

@@ -1888,7 +1888,7 @@ def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline
     """
     Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
 
-    Returns the reply, and whether it is known to come from the wrong inventory all the same.
+    Returns the reply, and whether it had to be merged from another inventory.
     """
     was_resent = False
     while inventory is not None and inventory.digest:
@@ -2452,12 +2452,13 @@ class Retries:
 
     def _retry(self, marks: list[Mark]) -> list[Mark]:
         """Return the marks of the minions that were refreshed."""
-        names = self._run_job([mark.minion for mark in marks], "pillar.ls")
+        ready = self._probe(marks)
         for mark in marks:
             pause_s = min(max(2 * self._pause_of(mark), FIRST_PAUSE_S), LAST_PAUSE_S)
             self._attempts[_key(mark)] = _Attempt(mark, time.monotonic(), pause_s)
-        # A pillar that was compiled from a stale inventory has no errors, but leaves a new mark.
-        ready = [one for one in marks if _is_whole(names.get(one.minion)) and self._is_latest(one)]
+        if 0 < len(ready) < len(marks):
+            # An outage may have begun during the probe, which can wait a long time for minions that don't respond.
+            ready = self._probe(ready)
         if not ready:
             return []
         results = self._run_job([mark.minion for mark in ready], "saltutil.refresh_pillar")
@@ -2469,6 +2470,12 @@ class Retries:
                 self._attempts[_key(mark)].pause_s = FIRST_PAUSE_S
         log.info("Colonnade: refreshed %d minion(s) that had missed a pillar", len(refreshed))
         return refreshed
+
+    def _probe(self, marks: list[Mark]) -> list[Mark]:
+        """Return the marks of the minions whose pillar compiles."""
+        names = self._run_job([mark.minion for mark in marks], "pillar.ls")
+        # A pillar that was compiled from a stale inventory has no errors, but leaves a new mark.
+        return [one for one in marks if _is_whole(names.get(one.minion)) and self._is_latest(one)]
 
     def _end_pauses(self, causes: set[str]) -> None:
         if causes:
