@@ -7,8 +7,8 @@ import tempfile
 import threading
 import time
 import types
-from unittest import mock
 import unittest
+from unittest import mock
 
 from support import MASTER, PASSWORD, ModuleCase, RedisServer, free_port, wait_for
 
