@@ -1,5 +1,5 @@
 import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
-import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
+import type { ChangeKey, Clock, EstateQuery, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
 import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
@@ -115,7 +115,7 @@ function createHeldPieces(options: EstateCacheOptions) {
       const wanted = [...keys].filter((key) => forced.has(key) || !pieces.has(key));
       const query = queryFor(clock, wanted);
       const startedMs = performance.now();
-      const snapshot = await within(options.reader.snapshot(query), options.readTimeoutMs, storeTimeout);
+      const snapshot = await within(readPieces(options, query, wanted), options.readTimeoutMs, storeTimeout);
       const cleared = apply(snapshot);
       const loaded = piecesOf(wanted, query, snapshot);
       for (const { key, piece, bytes } of loaded) {
@@ -126,6 +126,22 @@ function createHeldPieces(options: EstateCacheOptions) {
       if (cleared || touchesMasters(snapshot)) options.onMastersChanged?.();
     },
   };
+}
+
+/** The MongoDB role of releases before 0.4 can't read inventories. The store warns about it, and we skip the digests. */
+async function readPieces(
+  { reader }: EstateCacheOptions,
+  query: EstateQuery,
+  keys: readonly PieceKey[],
+): Promise<EstateSnapshot> {
+  try {
+    return await reader.snapshot(query);
+  } catch (thrown) {
+    const needed = keys.filter((key) => !key.startsWith('digest:'));
+    const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
+    if (!isRefused || needed.length === keys.length) throw thrown;
+    return await reader.snapshot(queryFor(query.since, needed));
+  }
 }
 
 /** Pieces are immutable, so identical objects mean that the estate is unchanged. */

@@ -29,7 +29,7 @@ export type Piece =
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
-  | { kind: 'digest'; digest: string | undefined; isAccepted: boolean }
+  | { kind: 'digest'; digest: string | undefined; isAccepted: boolean; wasRead: boolean }
   | { kind: 'task'; record: TaskRecord | undefined };
 
 /** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
@@ -113,7 +113,7 @@ function viewOf(take: (key: PieceKey) => Piece | undefined): CachedView {
     lacksInventory: (master, id, digest) => {
       // An unread digest counts as a match, so that the attempt continues and one read fetches all of its pieces.
       const piece = take(`digest:${master}/${id}`);
-      return piece?.kind === 'digest' && piece.digest !== digest;
+      return piece?.kind === 'digest' && piece.wasRead && piece.digest !== digest;
     },
     task: (id) => {
       const piece = take(taskKey(id));
@@ -205,7 +205,8 @@ function inventoryPieces(keys: readonly PieceKey[], { inventories }: EstateSnaps
   const digests = namesIn(keys, 'digest:').map((name): LoadedPiece => {
     const record = inventories?.get(name);
     const digest = record && digestInventory(record);
-    const piece: Piece = { kind: 'digest', digest, isAccepted: record?.accepted === true };
+    const wasRead = inventories !== undefined;
+    const piece: Piece = { kind: 'digest', digest, isAccepted: record?.accepted === true, wasRead };
     return { key: `digest:${name}`, piece, bytes: 3 * ENTRY_BYTES };
   });
   return [...whole, ...digests];
