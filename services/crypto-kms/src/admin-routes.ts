@@ -1,5 +1,6 @@
 import { type Route, route } from '@colonnade/bus';
 import {
+  ColonnadeError,
   kmsDeleteReader,
   kmsHasBootstrap,
   kmsIssueMaster,
@@ -14,6 +15,7 @@ import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
 import type { SignIns } from './sign-ins.ts';
 import type { Revocations } from './spent-tokens.ts';
+import type { HostKeys } from './workloads/host-keys.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
 const LONGEST_LIFE_S = 366 * 86_400 + 60;
@@ -24,6 +26,7 @@ const SKEW_S = 60;
 export function identityRoutes(
   tokens: MasterTokens,
   revocations: Revocations,
+  hostKeys: Pick<HostKeys, 'has'>,
   guard: GrantGuard,
   nowS: () => number,
 ): Route[] {
@@ -39,6 +42,8 @@ export function identityRoutes(
     route(kmsRevokeIdentity, (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
       return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, auditedChange, async () => {
+        if (message.unless_enrolled && (await hostKeys.has(message.jti)))
+          throw new ColonnadeError('conflict', 'a host has a key for this enrollment');
         await revocations.revoke(message.jti, nowS() + LONGEST_LIFE_S);
         return {};
       });

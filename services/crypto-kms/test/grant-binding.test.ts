@@ -57,7 +57,11 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
     ],
   ],
   [kmsIssueMaster, { master: 'm1', lifetime_s: 600 }, [{ master: 'm2' }, { lifetime_s: 601 }]],
-  [kmsRevokeIdentity, { jti: 'x'.repeat(16) }, [{ jti: 'y'.repeat(16) }]],
+  [
+    kmsRevokeIdentity,
+    { jti: 'x'.repeat(16), unless_enrolled: true },
+    [{ jti: 'y'.repeat(16) }, { unless_enrolled: undefined }],
+  ],
   [
     kmsPutReader,
     reader,

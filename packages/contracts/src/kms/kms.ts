@@ -240,7 +240,12 @@ export const kmsRevokeIdentity = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'master.revoke',
-  request: z.strictObject({ grant: zGrant, jti: z.string().min(16).max(64) }),
+  request: z.strictObject({
+    grant: zGrant,
+    jti: z.string().min(16).max(64),
+    /** Fail with `conflict` if a host has a key for this ID. 0.5.0 and earlier reject the field. */
+    unless_enrolled: z.literal(true).optional(),
+  }),
   response: z.strictObject({}),
 });
 

@@ -2,24 +2,28 @@ import { credentialKey, type ReportRow } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 
-/** Everything that is known about one of a master's token IDs. It replaces the previous note. */
-export type CredentialNote = { master: string; id: string } & Pick<
-  ReportRow,
-  'kind' | 'expiresAtMs' | 'usedAtMs'
->;
+type Holder = { master: string } | { service: string };
 
-/** Ignores IDs that their master doesn't list, because nothing would ever remove their rows. */
+/** Everything that is known about a token or an enrollment. It replaces the previous note. */
+export type CredentialNote = Holder & { id: string } & Pick<ReportRow, 'kind' | 'expiresAtMs' | 'usedAtMs'>;
+
+/** Ignores IDs that their holder doesn't list, because nothing would ever remove their rows. */
 export async function noteCredentials(
   rows: Rows,
   { clock: { incarnation }, credentials = [] }: { clock: Clock; credentials?: readonly CredentialNote[] },
 ): Promise<void> {
-  for (const { master, id, ...facts } of credentials) {
-    const isListed = (await rows.get('masters', master))?.tokenIds.includes(id);
-    if (isListed) await rows.put('reports', { id: credentialKey(id), incarnation, ...facts });
+  for (const note of credentials) {
+    const { id, kind, expiresAtMs, usedAtMs } = note;
+    const listed =
+      'master' in note
+        ? (await rows.get('masters', note.master))?.tokenIds
+        : (await rows.get('services', note.service))?.enrolmentIds;
+    if (listed?.includes(id))
+      await rows.put('reports', { id: credentialKey(id), incarnation, kind, expiresAtMs, usedAtMs });
   }
 }
 
-/** Removes the notes about the IDs that a master no longer lists. */
+/** Removes the notes about the IDs that a master or a service no longer lists. */
 export async function forgetCredentials(
   rows: Rows,
   before: readonly string[] = [],

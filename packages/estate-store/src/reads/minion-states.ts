@@ -49,7 +49,7 @@ export function createStateReads(read: Read) {
     /** Returns the latest failures of a master's unregistered minions. Some may have been registered since. */
     getRefusedMinions: (incarnation: string, master: string) =>
       read(async (rows) => parseRefused(await rows.get('reports', refusedKey(master)), incarnation)),
-    /** Returns the note about each of a master's token IDs, in the same order. */
+    /** Returns the note about each token or enrollment, in the same order. */
     getCredentials: (incarnation: string, ids: readonly string[]) =>
       getReports(incarnation, ids.map(credentialKey)),
     /** Returns the last generation up to which no report is missing. */

@@ -56,7 +56,7 @@ export type ReportRow = {
   generation?: string;
   /** For `refused:`, a list of `RefusedMinion` as JSON, newest first. */
   refused?: string;
-  /** For `credential:`, which describes one of a master's token IDs. An enrollment that was used is an `identity`. */
+  /** For `credential:`, which describes a token or an enrollment. An enrollment that was used is an `identity`. */
   kind?: CredentialKind;
   expiresAtMs?: number;
   usedAtMs?: number;

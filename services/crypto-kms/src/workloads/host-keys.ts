@@ -40,6 +40,7 @@ export type HostKeys = {
   trust(host: Host, trust: PlatformTrust): Promise<string>;
   /** @throws ColonnadeError `unauthorized`, `unavailable` */
   verify(key: string): Promise<Host>;
+  has(sid: string): Promise<boolean>;
 };
 
 const nameOf = (sid: string) => `${GROUP}/${sid}.json`;
@@ -61,6 +62,12 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
   };
   return {
     verify,
+    async has(sid) {
+      // The ID becomes part of a file name.
+      if (!/^[\w-]+$/u.test(sid)) return false;
+      await state.refresh();
+      return (await state.read(nameOf(sid), zHostKey)) !== undefined;
+    },
     async enrol(token, secret) {
       const [, sid = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
       const proof = { secret_sha256: hash('sha256', secret) };

@@ -49,6 +49,7 @@ export type Workloads = {
   tasks: TaskView;
   routes: readonly Route[];
   tokens: WorkloadTokens;
+  hostKeys: HostKeys;
   jwks(): Promise<PublicJwk[]>;
 };
 
@@ -87,6 +88,7 @@ export function createWorkloads(
       openForWorkloadRoute({ ...parts, tokens, tasks }),
     ],
     tokens,
+    hostKeys,
     jwks: () => signing.jwks(),
     tasks,
   };

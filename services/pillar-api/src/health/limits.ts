@@ -1,7 +1,7 @@
 import type { Check } from '@colonnade/bus/health-checks';
 import { LIMITS } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
-import { hasExpired, readCredentials } from '../minions/master-credentials.ts';
+import { hasExpired, readCredentials } from '../identity/credentials.ts';
 import type { Seen } from './evidence.ts';
 
 type Fill = { holder: string; things: string; count: number; limit: number; advice: string };
@@ -42,7 +42,7 @@ async function measureMinions(
 async function measureTokens({ store }: Seen, master: MasterRecord): Promise<Fill[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
-  const count = (await readCredentials(store, master)).filter((one) => !hasExpired(one)).length;
+  const count = (await readCredentials(store, master.tokenIds)).filter((one) => !hasExpired(one)).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
   return [{ holder: master.id, things: 'tokens', count, limit, advice }];
 }

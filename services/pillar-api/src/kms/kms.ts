@@ -200,6 +200,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     issueMaster: (by: Granter, asked: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>
       askFor(by, kmsIssueMaster, asked, call),
     revokeIdentity: (by: Granter, jti: string, call: Call) => askFor(by, kmsRevokeIdentity, { jti }, call),
+    revokeUnlessEnrolled: (by: Granter, jti: string, call: Call) =>
+      askFor(by, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
     issueTask: (by: Granter, asked: Ungranted<typeof kmsIssueTask.request>, call: Call) =>
       askFor(by, kmsIssueTask, asked, call),
     permitDelivery: (by: Granter, asked: Ungranted<typeof kmsPermitDelivery.request>, call: Call) =>

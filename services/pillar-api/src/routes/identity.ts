@@ -14,8 +14,8 @@ import { viewTime } from '../estate/view-fields.ts';
 import { noteAcceptedKey } from '../http/key-rates.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
+import { noteCredential } from '../identity/credentials.ts';
 import { readOwnPillars } from '../identity/own-pillars.ts';
-import { noteCredential } from '../minions/master-credentials.ts';
 import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { viewIssued } from '../tasks/task-identities.ts';
 import type { Parts } from './parts.ts';
@@ -24,13 +24,8 @@ import type { Parts } from './parts.ts';
 export function identityRoutes({ estate, kms, rates, events }: Parts): readonly Route[] {
   // Renewals count too, in case an earlier release enrolled the host, or the first note was lost.
   const noteUse = (workload: Workload, id: string | undefined): void => {
-    if (workload.kind !== 'master' || id === undefined) return;
-    void noteCredential(estate.store, events, {
-      master: workload.master,
-      id,
-      kind: 'identity',
-      usedAtMs: Date.now(),
-    });
+    if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
+    void noteCredential(estate.store, events, { ...workload, id, kind: 'identity', usedAtMs: Date.now() });
   };
   return [
     implement('GET /identity', async ({ principal }) => {

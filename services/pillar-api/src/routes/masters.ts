@@ -16,15 +16,10 @@ import { serveField, viewOptionalTime, viewTime } from '../estate/view-fields.ts
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { type Credential, noteCredential, readCredentials, revokeExpired } from '../identity/credentials.ts';
 import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
 import { createRedisUser } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
-import {
-  type Credential,
-  hasExpired,
-  noteCredential,
-  readCredentials,
-} from '../minions/master-credentials.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
@@ -73,7 +68,7 @@ export function masterRoutes({ estate, kms, config, events }: Parts): readonly R
     implement('GET /masters/:id', async (input) => {
       const master = await masters.find(input);
       const view = viewMaster(master, await estate.incarnation());
-      const credentials = await readCredentials(estate.store, master);
+      const credentials = await readCredentials(estate.store, master.tokenIds);
       return { body: { ...view, credentials: credentials.map(viewCredential) } };
     }),
     implement(
@@ -206,10 +201,8 @@ async function makeRoom(
   master: MasterRecord,
 ): Promise<void> {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
-  const expired = (await readCredentials(estate.store, master)).filter(hasExpired).map(({ id }) => id);
+  const expired = await revokeExpired(estate.store, kms, { principal, call }, master.tokenIds);
   if (expired.length === 0) return checkRoom(master);
-  // An ID that is no longer listed can't be revoked later, so don't rely on the expiry alone.
-  await Promise.all(expired.map((id) => kms.revokeIdentity(principal, id, call)));
   await changeTokens(estate, actor, master.id, (latest) =>
     latest.tokenIds.filter((id) => !expired.includes(id)),
   );

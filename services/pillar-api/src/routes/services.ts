@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import {
+  type Call,
   ColonnadeError,
   ENROLMENT_LIFETIME_MAX_S,
   LIMITS,
@@ -13,6 +14,7 @@ import type { Estate } from '../estate/estate.ts';
 import { actorNamed } from '../estate/pipeline-types.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { noteCredential, revokeExpired } from '../identity/credentials.ts';
 import { asHalfDeleted } from '../identity/master-tokens.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
@@ -77,20 +79,24 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
 }
 
 /** Routes for the hosts that may act as a service. */
-export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
+export function enrolmentRoutes({ estate, kms, events }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
-  const enrol = async <V extends { id: string }>(
-    input: Parameters<typeof services.find>[0],
+  const enrol = async <V extends { id: string; expires_at?: string }>(
+    input: Parameters<typeof services.find>[0] & { call: Call },
     make: (workload: Workload) => Promise<V>,
   ) => {
     const service = await services.find(input);
-    checkRoom(service);
+    await makeRoom({ estate, kms }, input, service);
     const view = await make({ kind: 'service', service: service.id });
     // An unlisted enrolment is useless, so no cleanup is needed if this write fails.
     await changeEnrolments(estate, input.principal, service.id, (latest) => {
       checkRoom(latest);
       return [...latest.enrolmentIds, view.id];
     });
+    if (view.expires_at !== undefined) {
+      const issued = { service: service.id, id: view.id, expiresAtMs: Date.parse(view.expires_at) };
+      await noteCredential(estate.store, events, { ...issued, kind: 'enrollment' });
+    }
     return { body: view, location: `/services/${service.id}/enrolments/${view.id}` };
   };
   return [
@@ -144,6 +150,23 @@ function changeEnrolments(
     const record = { ...before, enrolmentIds: change(latest) };
     return { door: 'settings', actor: actorNamed(sub), mutations: [{ kind: 'service.put', expect, record }] };
   });
+}
+
+/**
+ * If the service's list is full, removes the enrollments that expired unused.
+ * @throws ColonnadeError `conflict` if there are none
+ */
+async function makeRoom(
+  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
+  caller: { principal: Principal; call: Call },
+  service: ServiceRecord,
+): Promise<void> {
+  if (service.enrolmentIds.length < LIMITS.enrolmentsPerService) return;
+  const expired = await revokeExpired(estate.store, kms, caller, service.enrolmentIds);
+  if (expired.length === 0) return checkRoom(service);
+  await changeEnrolments(estate, caller.principal, service.id, (latest) =>
+    latest.enrolmentIds.filter((id) => !expired.includes(id)),
+  );
 }
 
 function checkRoom({ enrolmentIds }: ServiceRecord): void {

@@ -1,0 +1,65 @@
+// Masters and services list only the IDs of their tokens and enrollments. The kinds, expiries and uses are evidence,
+// which can be missing, so an ID without any counts as valid.
+
+import { type Call, toColonnadeError } from '@colonnade/contracts';
+import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import type { Kms } from '../kms/kms.ts';
+import { noteMinions, readClock } from '../minions/states/record.ts';
+import type { Events } from '../telemetry.ts';
+
+type Store = Pick<EstateStore, 'snapshot' | 'noteMinions' | 'getCredentials'>;
+type Note = NonNullable<MinionNotes['credentials']>[number];
+export type Credential = Omit<Note, 'master' | 'service'>;
+
+/** A use is stored at most this often. */
+const USE_EVERY_MS = 300_000;
+
+export const hasExpired = ({ expiresAtMs }: Credential): boolean =>
+  expiresAtMs !== undefined && expiresAtMs < Date.now();
+
+export async function readCredentials(store: Store, ids: readonly string[]): Promise<Credential[]> {
+  const notes = await store.getCredentials((await readClock(store)).incarnation, ids);
+  return ids.map((id, index) => ({ ...notes[index], id }));
+}
+
+/**
+ * Revokes the expired tokens, and the enrollments that expired unused. The note of a use can be missing, so crypto-kms
+ * checks that no host has a key.
+ * @returns the revoked IDs
+ */
+export async function revokeExpired(
+  store: Store,
+  kms: Kms,
+  { principal, call }: { principal: Principal; call: Call },
+  ids: readonly string[],
+): Promise<string[]> {
+  const revoke = async ({ id }: Credential) => {
+    try {
+      await kms.revokeUnlessEnrolled(principal, id, call);
+      return [id];
+    } catch (thrown) {
+      // An older crypto-kms can't do the check, and answers `bad_request`.
+      if (['conflict', 'bad_request'].includes(toColonnadeError(thrown).code)) return [];
+      throw thrown;
+    }
+  };
+  const expired = (await readCredentials(store, ids)).filter(hasExpired);
+  return (await Promise.all(expired.map(revoke))).flat();
+}
+
+/** Stores a new credential or its use. A failure is only logged, because the credential works without the note. */
+export async function noteCredential(
+  store: Store,
+  events: Pick<Events, 'jobFailed'>,
+  credential: Note,
+): Promise<void> {
+  const { id, usedAtMs = 0 } = credential;
+  try {
+    const [known] = await readCredentials(store, [id]);
+    if (known?.usedAtMs !== undefined && usedAtMs - known.usedAtMs < USE_EVERY_MS) return;
+    await noteMinions(store, { credentials: [credential] });
+  } catch (thrown) {
+    events.jobFailed('noteCredential', thrown);
+  }
+}
