@@ -55,7 +55,13 @@ describe('the queue', () => {
     const noted: string[] = [];
     const store = { noteRefresh: (list: string, outcome: string) => void noted.push(`${list} ${outcome}`) };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
-    const parts = { config, bus, store: { generations: store }, telemetry } as unknown as LeaderParts;
+    const parts = {
+      config,
+      bus,
+      store: { generations: store },
+      runner: {},
+      telemetry,
+    } as unknown as LeaderParts;
     await using job = startJob(leaderJobs(parts).sendRefreshes);
     await job.idle();
     return { left: await readdir(folder), logged: logged.join(''), noted };
