@@ -9,6 +9,8 @@ const OWN = [
   /^KMS_(?:STATE|ROOT_KEY_|OLD_ROOT_KEY_|IDENTITY_ISSUER$)/u,
   /^(?:BOOTSTRAP_TOKEN_FILE|CONSOLE_CODE_FILE|AUDIT_LOG_PATH|AUDIT_LOG_COPY|HOOKS_DIR|HOOKS_STATE_DIR|HOOKS_HISTORY_COPY|HOOKS_FAILOVER)$/u,
   /^(?:KUBECONFIG_FILE|SPOOL_DIR)$/u,
+  // It runs only one pillar-api and one hook-runner.
+  /^(?:API_ROLE|HOOKS_ON_STANDBYS)$/u,
 ];
 
 /** Variables that Node.js itself reads. */
