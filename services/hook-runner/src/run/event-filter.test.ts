@@ -26,3 +26,12 @@ test('a mistake is reported, and filters out no event', () => {
     assert.match(faults.join(), why);
   }
 });
+
+test('a misspelled directive is reported, and filters out no event', () => {
+  for (const start of ['HOOK_EVENT =', 'HOOKS_EVENTS=', 'HOOK_EVENTS:', 'hook-events =', 'HOOK_EVENTS']) {
+    const { events, faults } = read(`# HOOK_EVENTS = a:b\n# ${start} c:d\n`);
+    assert.equal(events, undefined, start);
+    assert.match(faults.join(), /"HOOK_EVENTS ="/u);
+  }
+  assert.deepEqual(read('# HOOK_EVENTS names the events\n# HOOK_EVENTS = a:b').events, ['a:b']);
+});

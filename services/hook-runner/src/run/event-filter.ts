@@ -5,6 +5,7 @@ export type StatedEvents = { events?: readonly string[]; faults: readonly string
 
 /** Only a comment counts, because a script may have a variable of this name. */
 const DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOK_EVENTS\s*=(.*)$/u;
+const LIKE_DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOKS?[_-]EVENTS?[\s:=]+[^\s:]+:\S/iu;
 
 /**
  * Reads every `HOOK_EVENTS` line. One mistake voids them all, because a hook that missed events would never get them.
@@ -19,6 +20,8 @@ export function readStatedEvents(
     faults: [`HOOK_EVENTS is ignored, so the hook runs for every event: ${why}`],
   });
   if (listsIn(head.laterLines).length > 0) return ignore('move it into the first 1,000 characters');
+  if (head.lines.some((line) => LIKE_DIRECTIVE.test(line) && !DIRECTIVE.test(line)))
+    return ignore('begin the comment with exactly "HOOK_EVENTS ="');
   const lists = listsIn(head.lines);
   if (lists.length === 0) return { faults: [] };
   if (folder !== 'external-event') return ignore('it works only in external-event');
