@@ -64,10 +64,11 @@ function rowsOf(name: string, ours: Result, floor: Result): Row[] {
     ours: spreadOf([ours[share]]),
     floor: spreadOf([floor[share]]),
     floorIs: 'bare JetStream work queues with the same load and sync setting',
+    note: describeLoad(ours),
   });
   const goal = {
     text: `≤ ${GOAL_MS} ms, none refused`,
     met: ours.p99Ms <= GOAL_MS && ours.failures.length === 0,
   };
-  return [rowOf('median', 'p50Ms'), { ...rowOf('p99', 'p99Ms'), goal, note: describeLoad(ours) }];
+  return [rowOf('median', 'p50Ms'), { ...rowOf('p99', 'p99Ms'), goal }];
 }
