@@ -200,6 +200,49 @@ base:
         reason = "1: prints a grain or the id outside the name of an SLS"
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})
 
+    def test_a_grain_that_no_host_has_yet_may_arrive_with_any_type(self):
+        files = {
+            "top.sls": "base: {'*': [a, {% if grains.get('gpus') %}b{% else %}c{% endif %}]}",
+            "a.sls": "truth: {{ 1 if grains.get('gpus') else 2 }}\npresence: {{ 'gpus' in grains }}",
+            "b.sls": "b: 1",
+            "c.sls": "c: {{ 1 if grains.get('gpus', true) else 2 }}",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH}, sent=["gpus"])
+        self.assertEqual(unproved_of(self.moved(master)), {})
+        for value in ([], [0], [None], ["", 1], {}, {"a": 0}, None, 0, 0.0, "", "0", True):
+            with self.subTest(value=value):
+                grains = {**NORTH, "gpus": value}
+                self.assertEqual(master.change("web1", grains), master.from_files("web1", grains))
+
+    def test_optional_files_are_proved_beside_a_required_one(self):
+        top = """
+base:
+  '*': ['os.{{ grains.os | lower }}']
+  '{{ grains.id }}':
+    - ignore_missing: true
+    - versions.{{ grains.osmajorrelease }}
+    - hosts.{{ grains.id }}
+"""
+        names = ("os/debian", "os/rocky", "os/suse", "os/ubuntu", "versions/12", "hosts/web1", "hosts/web3")
+        files = {f"{name}.sls": f"{name.partition('/')[0]}: {name}" for name in names}
+        debian = {"os": "Debian", "osmajorrelease": 12}
+        master = Master(SETTINGS, {**files, "top.sls": top}, {"web1": debian, "web2": debian})
+        self.assertEqual(unproved_of(report := self.moved(master)), {})
+        self.assert_guarantee(master, report, "web3", {"os": "Ubuntu", "osmajorrelease": 24})
+        self.assert_guarantee(master, report, "web4", debian)
+        with self.assertRaises(ColonnadeError) as caught:
+            master.change("web3", {**debian, "os": "Arch"})
+        self.assertIn("top.sls fails in Salt", caught.exception.detail)
+
+    def test_the_file_of_a_future_host_may_override_an_optional_one(self):
+        files = {f"{name}.sls": f"ntp: {name}" for name in ("common", "os/debian", "os/rocky", "hosts/web3")}
+        optional = "'os.{{ grains.os | lower }}', 'hosts.{{ grains.id }}'"
+        files["top.sls"] = f"base: {{'*': [{{ignore_missing: true}}, common, {optional}]}}"
+        master = Master(SETTINGS, files, {"web1": {"os": "Debian"}})
+        self.assertEqual(unproved_of(report := self.moved(master)), {})
+        self.assert_guarantee(master, report, "web3", {"os": "Debian"})
+        self.assert_guarantee(master, report, "web4", {"os": "Rocky"})
+
     def test_the_files_of_hosts_keep_their_place_when_grains_change(self):
         files = {
             "top.sls": "base: {'*': [ntp, 'hosts.{{ grains.id }}'], 'G@area:south': [south]}",

@@ -130,7 +130,6 @@ def _of_grain(path: tuple, use: Use, survey: dict) -> tuple[list[Dimension], lis
     is_flag = (use.is_condition or use.is_probed) and not (use.needs_scalar or use.items)
     if is_flag and kinds <= {"bool", "int", "str", "NoneType"}:
         # A flag is written in many ways, so its rules don't rely on today's type.
-        # Lists are left out, because these rules would find the 0 in [0, 1] and call the list false.
         values = [True, *[False] * use.is_condition]
         return [*[Dimension(path, (HAS, LACKS), op=TRUE)] * use.is_condition, presence], [*values, *missing]
     if len(kinds) != 1:
@@ -167,7 +166,7 @@ def _of_list(path: tuple, use: Use, _absent: tuple) -> tuple[list[Dimension], li
     lists = [list(some) for count in range(len(items) + 1) for some in itertools.combinations(items, count)]
     dimensions = [Dimension(path, (HAS, LACKS), text_of(item)) for item in items]
     if use.is_condition:
-        return [*dimensions, Dimension(path, (HAS, LACKS), op=PRESENT)], [*lists, [_other_than(items)]]
+        return [*dimensions, Dimension(path, (HAS, LACKS), op=TRUE)], [*lists, [_other_than(items)]]
     return dimensions, lists
 
 

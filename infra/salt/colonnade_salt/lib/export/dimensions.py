@@ -9,14 +9,14 @@ import json
 import typing
 from collections.abc import Collection
 
-from .rules import GRAINS, grain_at, holds, joined, negated, one_of
+from .rules import GRAINS, LENGTH, grain_at, holds, joined, negated, one_of
 from .values import text_of
 
 ID = ("id",)
 ABSENT, OTHER = "null", "other"
 HAS, LACKS = "true", "false"
 TRUE, PRESENT = "true", "present"
-_FALSE_VALUES = (False, 0, "")
+_FALSE_VALUES = (False, 0, 0.0, "")
 
 
 class Dimension(typing.NamedTuple):
@@ -52,7 +52,9 @@ class Dimension(typing.NamedTuple):
         """Return a label and a rule that select these choices."""
         field, name = self.field, "-".join(self.path)
         if self.op == TRUE:
-            is_false = joined("any", [{"field": field, "op": "absent"}, one_of(field, list(_FALSE_VALUES))])
+            no_list = {"field": f"{field}.{LENGTH}", "op": "absent"}
+            scalar = joined("all", [one_of(field, list(_FALSE_VALUES)), no_list])
+            is_false = joined("any", [{"field": field, "op": "absent"}, negated(self._has_text()), scalar])
             return (name, self._test()) if HAS in chosen else (f"not-{name}", is_false)
         if self.op == PRESENT:
             return (f"has-{name}", self._test()) if HAS in chosen else (f"no-{name}", negated(self._test()))
@@ -72,12 +74,18 @@ class Dimension(typing.NamedTuple):
         rule = joined("all", differs or [{"field": field, "op": "exists"}])
         return "-".join([name, "not", *map(str, values)]) if values else f"has-{name}", joined("any", [*absent, rule])
 
+    def _has_text(self) -> dict:
+        """Unlike `exists`, this matches a null, and doesn't match an empty mapping. Neither matches an empty list."""
+        return {"field": self.field, "op": "like", "pattern": "*"}
+
     def _test(self) -> dict:
+        length = f"{self.field}.{LENGTH}"
         if self.op == TRUE:
-            return joined("all", [{"field": self.field, "op": "ne", "value": value} for value in _FALSE_VALUES])
+            differs = [{"field": self.field, "op": "ne", "value": value} for value in _FALSE_VALUES]
+            # `ne` looks at the items of a list, but [0] is true.
+            return {"any": [{"all": [*differs, self._has_text()]}, {"field": length, "op": "ge", "value": 1}]}
         if self.op == PRESENT:
-            # Unlike `exists`, this also matches a null.
-            return {"field": self.field, "op": "like", "pattern": "*"}
+            return {"any": [self._has_text(), *({"field": one, "op": "exists"} for one in (self.field, length))]}
         item = json.loads(self.item)
         return {"field": self.field, "op": self.op, "pattern": item} if self.op else one_of(self.field, [item])
 

@@ -3,6 +3,9 @@
 import contextlib
 import dataclasses
 import functools
+import graphlib
+import heapq
+import itertools
 import json
 import re
 
@@ -146,7 +149,9 @@ def find_layers(estate, top_proof, nodegroups, sent):
     made_up = () if "doubt" in top_proof else top_proof["listings"]
     made_up = [tuple((tuple(target), tuple(map(tuple, files))) for target, files in one) for one in made_up]
     listings = list(dict.fromkeys([*estate.listings, *made_up]))
-    layers = {file: Layer(file, estate.files.get(file, {})) for file in _in_order(listings)}
+    # An estate without stops has no samples, and keeps the order that release 0.5 gave it.
+    order = _sorted(_in_order(listings), listings) if estate.samples else _in_order(listings)
+    layers = {file: Layer(file, estate.files.get(file, {})) for file in order}
     targets = {file: [[] for _ in listings] for file in layers}
     for at, listing in enumerate(listings):
         for target, file in ((target, file) for target, files in listing for file in files):
@@ -229,6 +234,26 @@ def _in_order(listings):
     return order
 
 
+def _sorted(order: list[tuple], listings: list[tuple]) -> list[tuple]:
+    """Move each file behind all that precede it in some listing. The order stays if the listings disagree."""
+    places = {file: at for at, file in enumerate(order)}
+    sorter = graphlib.TopologicalSorter(dict.fromkeys(places.values(), ()))
+    for listing in listings:
+        for before, after in itertools.pairwise(dict.fromkeys(file for _, files in listing for file in files)):
+            sorter.add(places[after], places[before])
+    try:
+        sorter.prepare()
+    except graphlib.CycleError:
+        return order
+    found, ready = [], []
+    while sorter.is_active():
+        for at in sorter.get_ready():
+            heapq.heappush(ready, at)
+        sorter.done(first := heapq.heappop(ready))
+        found.append(order[first])
+    return found
+
+
 def _find_rule(layer, estate, proof, nodegroups, sent):
     """A file has neither a rule nor a doubt if only nodegroups that the master doesn't define list it."""
     dimensions, cells, guards = _cells_of(proof)
@@ -242,8 +267,8 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         if not (options or layer.members):
             return
         rule = rules.joined("all", [rules.joined("any", options), *guards])
-        if options and not _fits(rule):
-            rule = rules.joined("all", [rules.joined("any", rules.absorbed(options)), *guards])
+        if options and estate.samples and not _fits(rule):
+            rule = rules.joined("all", [rules.factored(options), *guards])
         # If the file has members, the missing grain stops the export instead.
         if not layer.members and (unsent := rules.grains_in(rule) - set(sent)):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")

@@ -50,11 +50,16 @@ def joined(kind, rules):
     return parts[0] if len(parts) == 1 else {kind: parts}
 
 
-def absorbed(options: list[dict]) -> list[dict]:
-    """Shorten alternatives that exclude each other: ``a or (not a and b)`` is ``a or b``."""
+def factored(options: list[dict]) -> dict:
+    """Join alternatives with less nesting: ``(a and x) or (not a and b and x)`` is ``x and (a or b)``."""
     parts = [[part for part in one.get("all", [one]) if part != _EVERY_ID] for one in options]
-    needless = [negated(*some) for some in parts if len(some) == 1]
-    return [joined("all", [part for part in some if part not in needless] or [_EVERY_ID]) for some in parts]
+    needless = common = [part for part in parts[0] if all(part in some for some in parts)]
+    # Each round can reduce another alternative to a single condition.
+    for _ in options:
+        parts = [[part for part in some if part not in needless] for some in parts]
+        opposites = (negated(*some) for some in parts if len(some) == 1)
+        needless = [part for one in opposites for part in one.get("all", [one])]
+    return joined("all", [*common, joined("any", [joined("all", some or [_EVERY_ID]) for some in parts])])
 
 
 def for_master(master, *rules):
@@ -134,7 +139,9 @@ def holds(rule, minion, grains):
         glob = rule["pattern"].replace("[", "[[]")
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, glob) for item in items)
     if op == "like":
-        items = items or [None] * _is_null(grains, field.split(".")[2:])
+        path = field.split(".")[2:]
+        value = grain_at(grains, path) if path else minion
+        items = list(value) if isinstance(value, dict) else items or [None] * _is_null(grains, path)
         return any(fnmatch.fnmatchcase(str(item).lower(), rule["pattern"].lower()) for item in items)
     if op in ("absent", "exists") or not items:
         return op == ("exists" if items else "absent")
