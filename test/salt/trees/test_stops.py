@@ -10,6 +10,7 @@ import unittest
 from master import Master, with_names
 
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.fleet import send_inventories
 from colonnade_salt.lib.pillar import pillar_of
 
 SETTINGS = json.load(sys.stdin)
@@ -139,6 +140,13 @@ class Stops(unittest.TestCase):
         self.assert_stopped("wg.sls gives each minion a secret .*: wg:private_key", master.pillar_of, "vpn2")
         self.assertIn("wg:private_key", printed)
         self.assertEqual((report["frozen"], named_in_health(master)), (["wg.sls"], {"vpn2"}))
+        team = f"{master.id}.team"
+        master.run("collection", "create", team)
+        shared = {"tgt_type": "collection", "collection_id": team, "name": "wg"}
+        master.call("POST", "/pillars", {**shared, "outline": {"private_key": {"!secret": "of-the-team"}}})
+        master.run("minion", "add", master.id, "vpn2", "--collection", team)
+        self.assert_stopped("wg.sls gives each minion a secret", master.pillar_of, "vpn2")
+        self.assertEqual(named_in_health(master), {"vpn2"})
         own = {"tgt_type": "minion", "master": master.id, "minion_id": "vpn2", "name": "wg"}
         master.call("POST", "/pillars", {**own, "outline": {"private_key": {"!secret": "of-vpn2"}}})
         self.assertEqual(master.pillar_of("vpn2"), {"motd": "hello", "wg": {"port": 51820, "private_key": "of-vpn2"}})
@@ -201,6 +209,31 @@ class Stops(unittest.TestCase):
         self.assert_as_salt(master.add, "web2", PROD)
         self.assert_as_salt(master.add, "web3", {})
         self.assertEqual(master.pillar_of(master.opts["id"]), {"open": True})
+
+        advice = ".*Set the option inventory_token_file, then run salt-run colonnade.inventory.*hosts=FILE"
+        self.assert_stopped(advice, master.pillar_of, "ssh1")
+        master.opts["colonnade"]["inventory_token_file"] = SETTINGS["token_file"]
+        (hosts := master.folder / "hosts.json").write_text(json.dumps({"ssh1": PROD}))
+        send_inventories(master.opts, "*", hosts)
+        self.assertEqual(master.pillar_of("ssh1"), {"open": False})
+
+    def test_the_id_of_the_master_can_be_placed_or_exported(self):
+        files = {**STAGES, "top.sls": "base: {'*': [a, app, size]}", "size.sls": "size: {{ opts.id | length > 0 }}"}
+        master = master_of(files, WEB)
+        runner = master.opts["id"]
+        self.moved(master)
+        self.assert_stopped(".*--like", master.pillar_of, runner)
+        printed = like(master, runner, "web1")
+        self.assert_stopped("app.sls", master.pillar_of, runner)
+        self.assertRegex(printed, "master's own ID.*add --collection")
+        [flag] = re.findall(r"--collection \S+", printed)
+        master.run("minion", "add", master.id, runner, "--like", "web1", *flag.split())
+        self.assertEqual(master.pillar_of(runner), master.from_files(runner, PROD))
+
+        master.opts["grains"] = DEV
+        master.write({"top.sls": "base: {'*': [a, app, size], salt_master: [a]}"})
+        self.moved(master)
+        self.assertEqual(master.pillar_of(runner), master.from_files(runner, DEV))
 
     def test_a_missing_file_stops_its_hosts(self):
         files = {

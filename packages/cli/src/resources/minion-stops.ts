@@ -27,12 +27,9 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
     const needed = await findLifting(api, model, minion, name);
     if (needed.length === 0) found.warnings.push(...reasons.map((reason) => `${minion.id}: ${reason}`));
     else if (!mayCopy)
-      found.warnings.push(
-        `${minion.id} has sent no grains yet, so run this again if its first request is stopped`,
-      );
-    if (needed.length === 0 || !mayCopy) continue;
-    if (await mayBePersonal(api, model, needed)) {
-      const step = `If it is shared, add ${needed.map((id) => `--collection ${id}`).join(' ')}`;
+      found.warnings.push(adviseWithoutGrains(minion, needed, await mayBePersonal(api, model, needed)));
+    else if (await mayBePersonal(api, model, needed)) {
+      const step = `If it is shared, add ${flagsFor(needed)}`;
       found.warnings.push(
         `${minion.id} is not placed, because it would get a secret that only ${model.id} has. ${step}`,
       );
@@ -41,9 +38,23 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
   found.collections = model.byRule.filter((id) => found.collections.includes(id));
   if (found.collections.length > 0)
     found.warnings.push(
-      `${minion.id} stays in these collections even if its grains change: ${found.collections.join(', ')}`,
+      `${minion.id} keeps these collections and their secrets even if its grains change. If they do, run "colonnade minion remove ${model.master} ${minion.id} ${flagsFor(found.collections)}"`,
     );
   return found;
+}
+
+function flagsFor(collections: readonly string[]): string {
+  return collections.map((id) => `--collection ${id}`).join(' ');
+}
+
+/** Neither a registered salt-ssh host nor the master's own ID sends its first grains by itself. */
+function adviseWithoutGrains({ id }: Minion, needed: readonly string[], isPersonal: boolean): string {
+  const step = isPersonal ? 'target it in top.sls and export again' : `add ${flagsFor(needed)}`;
+  return [
+    `${id} has sent no grains yet, so run this again if its first request is stopped`,
+    'For a salt-ssh host, first run "salt-run colonnade.inventory hosts=FILE"',
+    `For the master's own ID, ${step}`,
+  ].join('. ');
 }
 
 async function readStops(api: Api, { master }: Model, { id }: Minion, collections: string[]) {

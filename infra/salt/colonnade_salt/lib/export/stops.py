@@ -68,7 +68,7 @@ class Stops:
         if self._is_partial or not (grains := {name for rule in ruled for name in rules.grains_in(rule)}):
             return
         why = f"the files read {_grains(grains)}, and this minion has no inventory"
-        step = "Run salt-run colonnade.inventory, or set the option inventory_token_file"
+        step = "Set the option inventory_token_file, then run salt-run colonnade.inventory (for salt-ssh: hosts=FILE)"
         is_known = {"any": [{"field": rules.GRAINS + min(grains), "op": op} for op in ("exists", "absent")]}
         self._stop_unless("inventory", f"{why}. {step}", [runner_id], is_known)
         self.lines.append(f"{_TOP}: a host without an inventory")
