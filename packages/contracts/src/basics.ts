@@ -1,5 +1,6 @@
 // Errors, limits and names, without the message schemas. Worker threads that import only this start much faster.
 
+export * from './bridge/id-order.ts';
 export * from './errors.ts';
 export * from './limits.ts';
 export * from './names.ts';

@@ -1,7 +1,9 @@
 // The report that each host of a master sends over the bridge every minute.
+
 import { z } from 'zod';
 import { decodeTree, int, parseMessage } from '../bus/codec.ts';
 import { zMasterId } from '../names.ts';
+import { compareIds } from './id-order.ts';
 
 export const BRIDGE_STATUS_EVENT = 'master_status';
 
@@ -13,9 +15,6 @@ const zHost = z.string().regex(/^[\w.@-]{1,128}$/u);
 const zCause = z.string().regex(/^[a-z_]{1,32}$/u);
 /** Salt accepts IDs that Colonnade doesn't, and one such key must not invalidate the whole report. */
 const zLine = z.string().regex(/^[^\p{Cc}\p{Cs}]{1,512}$/u);
-
-/** The stores sort IDs by their bytes, which differs from JavaScript's order. */
-const compareIds = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 /** All of a host's accepted keys above `after`, up to and including `up_to`. A missing bound is an open end. */
 const zKeyPage = z

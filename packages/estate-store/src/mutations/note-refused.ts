@@ -1,5 +1,5 @@
-import type { MinionOutcome } from '@colonnade/contracts';
-import { LIMITS } from '@colonnade/contracts/basics';
+import type { KeyPage, MinionOutcome } from '@colonnade/contracts';
+import { compareIds, LIMITS } from '@colonnade/contracts/basics';
 import { parseRefused, type RefusedMinion, refusedKey } from '../records/minion-states.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
@@ -32,6 +32,29 @@ export async function noteRefused(
   await rows.putAll('reports', changed);
 }
 
+/** Forgets the refused minions whose keys have been deleted. One that never had a key may be a salt-ssh host. */
+export async function noteRefusedKeys(
+  rows: Rows,
+  page: KeyPage,
+  { master, host }: { master: string; host: string },
+  { incarnation }: Clock,
+): Promise<void> {
+  const id = refusedKey(master);
+  const before = parseRefused(await rows.get('reports', id), incarnation);
+  const after = before.map((one) => applyPage(one, page, host));
+  if (after.every((one, index) => one === before[index])) return;
+  const refused = JSON.stringify(after.filter(({ keyHosts }) => keyHosts?.length !== 0));
+  await rows.put('reports', { id, incarnation, refused });
+}
+
+function applyPage(minion: RefusedMinion, page: KeyPage, host: string): RefusedMinion {
+  const { id, keyHosts = [] } = minion;
+  const isCovered = compareIds(page.after ?? '', id) < 0 && compareIds(id, page.up_to ?? id) <= 0;
+  const isListed = page.accepted.some((key) => key.id === id);
+  if (!isCovered || isListed === keyHosts.includes(host)) return minion;
+  return { ...minion, keyHosts: isListed ? [...keyHosts, host] : keyHosts.filter((one) => one !== host) };
+}
+
 function applyOutcomes(
   before: readonly RefusedMinion[],
   outcomes: readonly MinionOutcome[],
@@ -44,7 +67,8 @@ function applyOutcomes(
     const atMs = Math.min(outcome.at_ms, nowMs);
     const { sinceMs = atMs, atMs: lastMs = 0 } = byId.get(id) ?? {};
     if (lastMs > atMs) continue;
-    if ('fault' in outcome) byId.set(id, { id, code: outcome.code, reason: outcome.reason, sinceMs, atMs });
+    if ('fault' in outcome)
+      byId.set(id, { ...byId.get(id), id, code: outcome.code, reason: outcome.reason, sinceMs, atMs });
     else byId.delete(id);
   }
   return [...byId.values()].sort((a, b) => b.atMs - a.atMs).slice(0, LIMITS.refusedNames);

@@ -6,6 +6,7 @@ import type { Clock } from '../records/traces.ts';
 import { applyKey } from '../rules/minion-keys.ts';
 import { blankState } from '../rules/minion-state.ts';
 import { minionCursor } from '../rules/page.ts';
+import { noteRefusedKeys } from './note-refused.ts';
 
 type Status = Omit<MasterStatus, 'at_ms'>;
 type Moment = { clock: Clock; nowMs: number };
@@ -30,8 +31,9 @@ export async function noteStatus(rows: Rows, notes: StatusNotes & Moment): Promi
     }));
   if (status === undefined) return;
   const hosts = await changeHosts(rows, status.master, notes, (before) => applyStatus(before, status, nowMs));
-  if (status.keys !== undefined && status.lockout === undefined)
-    await noteKeys(rows, status.keys, { ...status, hosts }, notes);
+  if (status.keys === undefined || status.lockout !== undefined) return;
+  await noteKeys(rows, status.keys, { ...status, hosts }, notes);
+  await noteRefusedKeys(rows, status.keys, status, notes.clock);
 }
 
 /** @returns the names of the master's hosts afterward */

@@ -63,7 +63,15 @@ export type ReportRow = {
 };
 
 /** An unregistered minion whose requests have failed from `sinceMs` to `atMs`, with the last cause. */
-export type RefusedMinion = { id: string; code: string; reason: string; sinceMs: number; atMs: number };
+export type RefusedMinion = {
+  id: string;
+  code: string;
+  reason: string;
+  sinceMs: number;
+  atMs: number;
+  /** The hosts that list its Salt key, once any has. */
+  keyHosts?: readonly string[];
+};
 
 export function parseRefused(row: ReportRow | undefined, incarnation: string): RefusedMinion[] {
   return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];

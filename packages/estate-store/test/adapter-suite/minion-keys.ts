@@ -56,6 +56,31 @@ export function testMinionKeys(create: h.CreateHarness): void {
     });
   });
 
+  test('a refused minion is forgotten once every host that listed its key has deleted it', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation, report } = await prepare(store);
+      const failure = {
+        master: 'm1',
+        at_ms: 1,
+        fault: 'refusal',
+        code: 'unknown_minion',
+        reason: 'no',
+      } as const;
+      const outcomes = ['new', 'ssh'].map((id) => ({ ...failure, id }));
+      const refuse = () => store.noteMinions({ clock, nowMs: h.NOW_MS, outcomes });
+      const read = async () => (await store.getRefusedMinions(incarnation, 'm1')).map(({ id }) => id);
+      await refuse();
+      for (const host of ['x', 'y']) await report(host, page(['a', 'new']));
+      await refuse();
+      await report('x', page(['a']));
+      await report('y', { up_to: 'b', ...page(['a']) });
+      await report('y', { after: 'new', accepted: [] });
+      assert.deepEqual(await read(), ['new', 'ssh']);
+      await report('y', { after: 'b', up_to: 'new', accepted: [] });
+      assert.deepEqual(await read(), ['ssh']);
+    });
+  });
+
   test('a forgotten host makes nothing gone, and has no say in later deletions', async () => {
     await h.withStore(create, async (store) => {
       const { clock, incarnation, report } = await prepare(store);
