@@ -5,13 +5,18 @@ import type { Seen } from './evidence.ts';
 export const unlistedKeys: Check<Seen> = {
   name: 'salt_keys',
   part: 'masters',
-  warnsWhen: "a master that has received pillars has no accepted Salt keys, or can't read them",
-  run: ({ fleet }) =>
-    fleet?.masters.flatMap((master, index) => {
+  warnsWhen: "a master whose minions have received pillars has no accepted Salt keys, or can't read them",
+  async run({ store, fleet }) {
+    if (fleet === undefined) return undefined;
+    const findings: { about: string; warning: string }[] = [];
+    for (const [index, master] of fleet.masters.entries()) {
       const report = fleet.reports[index];
       const faulty = readHosts(report).hosts.find(({ keysFault, isSilent }) => keysFault && !isSilent);
-      if (faulty === undefined || report?.servedAtMs === undefined) return [];
-      const warning = `The master ${master} lists no Salt keys on ${faulty.host}, so deleted keys go unnoticed: ${faulty.keysFault}. Check "salt-key -l accepted" there.`;
-      return { about: master, warning };
-    }),
+      if (faulty === undefined || report?.servedAtMs === undefined) continue;
+      if (!(await store.hasMinion({ masters: [master], inEach: [] }))) continue;
+      const warning = `The master ${master} lists no Salt keys on ${faulty.host}, so deleted keys go unnoticed: ${faulty.keysFault}. Check "salt-key -l accepted" there. If its minions are retired, run "colonnade minion delete ${master} ID" for each.`;
+      findings.push({ about: master, warning });
+    }
+    return findings;
+  },
 };

@@ -9,6 +9,8 @@ import {
   writeTick,
 } from '../../../../../packages/estate-store/test/adapter-suite/harness.ts';
 import { tempDir } from '../../../../../test/support/temp.ts';
+import type { Seen } from '../../health/evidence.ts';
+import { unlistedKeys } from '../../health/unlisted-keys.ts';
 import { watchRefreshes } from './lost-refreshes.ts';
 import { answerStatus } from './master-status.ts';
 import { noteMinions, readClock } from './record.ts';
@@ -123,4 +125,16 @@ test('silence counts only while Colonnade can listen, and a working master forge
   await store.noteMinions({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);
   assert.deepEqual(readHosts(await world.readMaster()).hosts, []);
+});
+
+test('a master without keys gets a warning only while it has minions', async () => {
+  await using world = await start([]);
+  const { store, clock } = world;
+  await store.noteMinions({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
+  await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
+  const fleet = { masters: [master], reports: [await world.readMaster()] };
+  const seen = { store, fleet } as unknown as Seen;
+  assert.deepEqual(await unlistedKeys.run(seen), []);
+  await writeTick(store, putMinion(master, 'web'));
+  assert.match(JSON.stringify(await unlistedKeys.run(seen)), /colonnade minion delete m1 ID/u);
 });
