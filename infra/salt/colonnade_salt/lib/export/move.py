@@ -163,7 +163,8 @@ def export_estate(opts, token_file, **arguments):
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
-    found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values())}
+    is_stopping = earlier.names.has_stops and not choices.partial
+    found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values(), is_stopping)}
     found.update(find_frozen(estate, plan, is_brief))
     found.update(_risks(plan, pillars.values(), secrecy, options))
     found.update(find_copies(pillars.values(), secrecy.known))

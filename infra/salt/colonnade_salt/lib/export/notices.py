@@ -45,7 +45,9 @@ def find_kept_rules(plan: Plan) -> set[str]:
     return {one.id for file in plan.carried for one in plan.of_file[file] if one.rule} | plan.kept_rules
 
 
-def find_notices(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar]) -> dict[str, Iterable]:
+def find_notices(
+    layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar], is_stopping: bool
+) -> dict[str, Iterable]:
     """Map the reason of each warning to its subjects."""
     kept = find_kept_rules(plan)
     secrets = {pillar.name for pillar in pillars if pillar.reasons and pillar.scope[1] in kept}
@@ -53,13 +55,14 @@ def find_notices(layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iter
     unmatched = {text for layer in idle for _, text, _ in layer.targets if re.fullmatch(r"[\w.-]+", text)}
     indexed = [one.name for one in layers if one.rule and not one.is_own and one.proof["prints_method"]]
     indexed += ["top.sls"] * ("doubt" not in top_proof and top_proof["prints_method"])
+    result = "an error" if is_stopping else "nothing"
     return {
         "the guarantee for new minions doesn't apply until restructure=True replaces the earlier rules of": kept,
         "those rules give new minions the secrets in": _written(secrets),
         "no minion matches these targets (for salt-ssh, use hosts=)": unmatched,
         "a new minion may get the keys in a different order in": _written(plan.by_key),
         "some minions get a whole value, so their mappings added later don't merge with": _written(plan.unmerged),
-        "where Salt prints a dict method, for a grain with a value such as pop, a minion gets nothing from": indexed,
+        f"where Salt prints a dict method, for a grain with a value such as pop, a minion gets {result} from": indexed,
     }
 
 

@@ -59,7 +59,8 @@ def require_own_secrets(stops: Stops, layers: list[Layer], plan: Plan, pillars: 
 
 
 def _stops_for(layer: Layer, paths: Iterable[str]) -> list[dict[str, Any]]:
-    why = f"{layer.name} gives each minion a secret of its own. Set it on this minion with colonnade pillar set"
+    step = "Run colonnade pillar create NAME --minion MINION --as yaml, with a !secret at this path"
+    why = f"{layer.name} gives each minion a secret of its own. {step}"
     return [stop_of(why, path) for path in paths]
 
 
