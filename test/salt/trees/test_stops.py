@@ -66,8 +66,8 @@ class Stops(unittest.TestCase):
         files = {
             "top.sls": "base: {'*': [a], 'web*': [b, c]}",
             "a.sls": "fw: {ssh_from: 0.0.0.0/0}",
-            "b.sls": "fw: {ssh_from: {{ {'prod': '10.1.0.0/16', 'dev': '10.2.0.0/16'}[grains.stage] }} }",
-            "c.sls": "balances: {{ 'lb' in grains.roles }}",
+            "b.sls": "fw: {ssh_from: {{ {'prod': '10.1.0.0/16', 'dev': '10.2.0.0/16'}[grains.stage] }}, port: 22}",
+            "c.sls": "balances: {{ 'lb' in grains.roles }}\nfw: {port: 2222}",
         }
         master = master_of(files, {"web1": {**PROD, "roles": []}})
         report = self.moved(master)
@@ -76,6 +76,7 @@ class Stops(unittest.TestCase):
         self.assert_stopped("c.sls .* grain roles", master.add, "web4", PROD)
         self.assert_as_salt(master.add, "db1", QA)
         self.assertEqual(report["stops"][0], "b.sls: fails in Salt for some values of stage")
+        self.assertRegex(str(report["warnings"]), "dict method.*gets an error from: b.sls")
         self.assertEqual(named_in_health(master), {"web2", "web3", "web4"})
         self.assertNotIn("References", str(master.call("GET", "/health")["problems"]))
         explained = master.run("explain", "web2", "--master", master.id)
@@ -94,7 +95,7 @@ class Stops(unittest.TestCase):
                 stop.write_text(text.replace("web*", "d*"))
         self.assertRegex(master.run("plan", str(folder)), "the export stopped")
 
-        master.write({"b.sls": "fw: {ssh_from: none}", "c.sls": "balances: false"})
+        master.write({"b.sls": "fw: {ssh_from: none}", "c.sls": "balances: false\nfw: {port: 2222}"})
         self.moved(master)
         self.assert_as_salt(master.change, "web4", QA)
 
@@ -137,7 +138,7 @@ class Stops(unittest.TestCase):
         report = self.moved(master)
         printed = like(master, "vpn2", "vpn1")
         self.assert_stopped("wg.sls gives each minion a secret .*: wg:private_key", master.pillar_of, "vpn2")
-        self.assertIn("wg:private_key", printed)
+        self.assertRegex(printed, "pillar create NAME --minion MINION --as yaml.*: wg:private_key")
         self.assertEqual((report["frozen"], named_in_health(master)), (["wg.sls"], {"vpn2"}))
         own = {"tgt_type": "minion", "master": master.id, "minion_id": "vpn2", "name": "wg"}
         master.call("POST", "/pillars", {**own, "outline": {"private_key": {"!secret": "of-vpn2"}}})

@@ -38,12 +38,30 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
       );
     } else found.collections.push(...needed);
   }
-  found.collections = model.byRule.filter((id) => found.collections.includes(id));
+  found.collections = await withOverrides(api, minion, found.collections);
   if (found.collections.length > 0)
     found.warnings.push(
       `${minion.id} stays in these collections even if its grains change: ${found.collections.join(', ')}`,
     );
   return found;
+}
+
+/**
+ * A membership by name wins over all memberships by rule. To keep the order of the files, the minion also joins by name
+ * those of its later collections that have the same pillars.
+ */
+async function withOverrides(api: Api, minion: Minion, lifting: readonly string[]): Promise<string[]> {
+  const joined: string[] = [];
+  const overriding = new Set<string>();
+  for (const id of [...new Set([...lifting, ...(minion.rule_collections ?? [])])].sort()) {
+    if (joined.length === 0 && !lifting.includes(id)) continue;
+    const { pillars } = await readGrants(api, [id]);
+    const names = pillars.map(({ name }) => name).filter((name) => !isStopName(name));
+    if (!lifting.includes(id) && !names.some((name) => overriding.has(name))) continue;
+    joined.push(id);
+    for (const name of names) overriding.add(name);
+  }
+  return joined;
 }
 
 async function readStops(api: Api, { master }: Model, { id }: Minion, collections: string[]) {
