@@ -4,7 +4,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
-import type { Round } from '@colonnade/service-kit/jobs';
+import type { Round } from '../../packages/service-kit/src/jobs/index.ts';
 import { serveSubscriber } from '../../services/pillar-api/src/subscriptions/deliver.ts';
 import { SOURCES, type Subscriber } from '../../services/pillar-api/src/subscriptions/subscriber.ts';
 import { natsForTests } from '../support/servers.ts';
