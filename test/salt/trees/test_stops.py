@@ -292,6 +292,20 @@ class Stops(unittest.TestCase):
             [(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2
         )
 
+    def test_a_host_that_is_placed_twice_gets_its_files_in_order(self):
+        files = {
+            "top.sls": "base: {'*': [a, b]}",
+            "a.sls": "fw: {{ {'prod': 'open', 'dev': 'wide'}[grains.stage] }}",
+            "b.sls": "{% if {'lan': 0, 'dmz': 1}[grains.net] %}fw: closed{% endif %}",
+        }
+        master = master_of(files, {"web1": {**PROD, "net": "dmz"}, "web3": {**PROD, "net": "lan"}})
+        self.moved(master)
+        self.assert_stopped("a.sls", master.add, "web2", {**QA, "net": "lan"})
+        like(master, "web2", "web1")
+        self.assert_stopped("b.sls", master.change, "web2", {**QA, "net": "edge"})
+        like(master, "web2", "web1")
+        self.assertEqual(master.pillar_of("web2")["fw"], "closed")
+
 
 logging.disable(logging.CRITICAL)
 unittest.main()

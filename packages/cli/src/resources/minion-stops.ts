@@ -6,7 +6,15 @@ import { type Model, type Pillar, readGrants } from './minion-model.ts';
 /** How the export ends the name of a collection that holds a single host's file. */
 const OF_ONE_HOST = ' (one host)';
 
-type Minion = { id: string; rule_collections?: string[] | undefined; last_request_at?: string | undefined };
+/** The collections of one file share its number, as in `MASTER.sls.02-app.stage-dev`. */
+const FILE_PREFIX = /^.*?\.sls\.\d+-/u;
+
+type Minion = {
+  id: string;
+  collections: readonly string[];
+  rule_collections?: string[] | undefined;
+  last_request_at?: string | undefined;
+};
 
 /**
  * Finds the collections that the model has by a rule on its grains, and that a stopped minion must join by name. The
@@ -40,7 +48,9 @@ export async function liftStops(api: Api, model: Model, minion: Minion, named: s
     found.warnings.push(
       `${minion.id} keeps these collections and their secrets even if its grains change. If they do, run "colonnade minion remove ${model.master} ${minion.id} ${flagsFor(found.collections)}"`,
     );
-  return found;
+  // Files that the minion joined earlier must stay in order with the new ones.
+  const earlier = minion.collections.filter((id) => FILE_PREFIX.test(id) && !model.collections.includes(id));
+  return { ...found, collections: [...earlier, ...found.collections].sort() };
 }
 
 function flagsFor(collections: readonly string[]): string {
@@ -116,7 +126,6 @@ async function mayBePersonal(api: Api, { master }: Model, ids: readonly string[]
   return false;
 }
 
-/** The collections of one file share its number, as in `MASTER.sls.02-app.stage-dev`. */
 function fileOf(collection: string): string {
-  return /^.*?\.sls\.\d+-/u.exec(collection)?.[0] ?? collection;
+  return FILE_PREFIX.exec(collection)?.[0] ?? collection;
 }
