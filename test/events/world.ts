@@ -58,6 +58,7 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
     };
     return {
       id,
+      url: stack.api.url,
       key: String(key),
       token: String(token),
       enrolment: String(once.id),

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
 import type { Stack } from '@colonnade/embedded';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
@@ -95,9 +97,15 @@ export function overHttp(owner: AsyncDisposableStack, hosts: readonly Host[]): S
 
 type Polled = { items: { event: { id: string }; receipt: string }[] };
 
-/** @throws if the request is refused */
-export async function post(host: Host, route: string, body: object): Promise<Polled> {
-  const answer = await host.call(`POST ${route}`, body);
-  if (answer.status >= 300) throw new Error(`${route}: ${answer.status} ${answer.detail}`);
-  return answer;
+/**
+ * Uses `node:http`, because `fetch` would take much of the CPU time that the client shares with the services.
+ * @throws if the request is refused
+ */
+export async function post({ url, token }: Host, route: string, body: object): Promise<Polled> {
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+  const sent = request(url + route, { method: 'POST', headers }).end(JSON.stringify(body));
+  const [answer] = (await once(sent, 'response')) as [IncomingMessage];
+  const text = (await answer.setEncoding('utf8').toArray()).join('');
+  if (Number(answer.statusCode) >= 300) throw new Error(`${route}: ${answer.statusCode} ${text}`);
+  return JSON.parse(text || '{}');
 }
