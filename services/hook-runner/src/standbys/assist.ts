@@ -31,7 +31,7 @@ type Reserve = Extract<Message, { kind: 'reserve' }>;
 export function openAssistant(parts: Parts): Assistant {
   const { config, bus, telemetry } = parts;
   const assigned = new Map<string, AssignedHook>();
-  const digestOf = createDigests();
+  const digestOf = createDigests(telemetry.sharingFailed);
   const stopAll = (): void => {
     for (const one of assigned.values()) one.stop();
   };

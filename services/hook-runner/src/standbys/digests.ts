@@ -5,7 +5,7 @@ import { readFile, stat } from 'node:fs/promises';
 export type DigestOf = (file: string) => Promise<string | undefined>;
 
 /** Remembers each digest until its file changes, because a hook may be a large binary. */
-export function createDigests(): DigestOf {
+export function createDigests(onFailure: (error: unknown) => void): DigestOf {
   const known = new Map<string, { version: string; digest: string }>();
   const read: DigestOf = async (file) => {
     const { ino, size, ctimeMs } = await stat(file);
@@ -14,5 +14,5 @@ export function createDigests(): DigestOf {
       known.set(file, { version, digest: hash('sha256', await readFile(file)) });
     return known.get(file)?.digest;
   };
-  return (file) => read(file).catch(() => undefined);
+  return (file) => read(file).catch((error: unknown) => void onFailure(error));
 }

@@ -28,7 +28,7 @@ export function openDispatcher(
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Dispatcher {
   const slots = createSlots(parts.config.concurrency, parts.telemetry);
-  const digestOf = createDigests();
+  const digestOf = createDigests(parts.telemetry.sharingFailed);
   const remotes = new Map<string, RemoteHook>();
   const mailbox = openMailbox(parts, term, (from, message) => {
     if (message.kind === 'offer') slots.noteOffer(from, message);

@@ -17,6 +17,7 @@ const TRUST_MS = 10_000;
 export function trackReadyInboxes(): UseInbox {
   const known = new Map<string, Ready>();
   const prepare = async (inbox: Inbox, id: string): Promise<Ready> => {
+    // If either read fails, `prepare` repairs the inbox or throws the cause.
     const [fill] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]).catch(() => []);
     if (fill?.subscription !== id) await inbox.prepare(id);
     const watching = inbox.watch((news) => news === 'reset' && forget());
