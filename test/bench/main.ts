@@ -20,6 +20,7 @@ import { eventCosts } from './figures/event-costs.ts';
 import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { growth } from './figures/growth.ts';
+import { heap } from './figures/heap.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
 import { importing } from './figures/import.ts';
@@ -51,6 +52,7 @@ const figures: readonly Figure[] = [
     policies,
     outlines,
     storm,
+    heap,
     scale,
     realShape,
     peers,

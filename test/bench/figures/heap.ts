@@ -1,0 +1,78 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { writeEstate } from '../../support/stack.ts';
+import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
+import { spreadOf } from '../measure.ts';
+import {
+  askForPillar,
+  type BenchStack,
+  type BenchStore,
+  fillBenchEstate,
+  startBenchStack,
+} from '../parts/bench-stack.ts';
+import { createHeapProbe } from '../parts/heaps.ts';
+
+const MASTER = 'main';
+const MINIONS = Array.from({ length: 500 }, (_, index) => `host-${index}.example`);
+const MERGES_PER_ROUND = 2000;
+const AT_ONCE = 250;
+const SETTLE_MS = 5000;
+
+/** Looks for leaks, by comparing each service's live heap after some work and after ten times as much. */
+export const heap: Figure = {
+  name: 'heap',
+  about: "each service's heap after 10,000 and 100,000 merges with writes (--large: ten times as many)",
+  async measure(options) {
+    const rows: Row[] = [];
+    for (const store of ['sqlite', 'mongo'] as const)
+      rows.push(...(await rowsOrNone(store, options, () => measureStore(store, options))));
+    return rows;
+  },
+};
+
+async function measureStore(store: BenchStore, { large, report }: BenchOptions): Promise<Row[]> {
+  await using probe = await createHeapProbe();
+  await using bench = await startBenchStack(store, 1, probe.env);
+  const { api, mergers, kms, sink, hooks } = bench.stack;
+  const services = [api, ...mergers, kms, sink, hooks];
+  const runRound = await prepareRounds(bench);
+  const step = large ? 100_000 : 10_000;
+  const sizes: number[][] = [];
+  for (let merges = MERGES_PER_ROUND; merges <= 10 * step; merges += MERGES_PER_ROUND) {
+    await runRound(merges / MERGES_PER_ROUND);
+    if (merges % step !== 0) continue;
+    await delay(SETTLE_MS);
+    const now = await Promise.all(services.map(({ pid }) => probe.readMiB(pid)));
+    report(`${store}, ${merges} merges: ${now.map((size) => size.toFixed(1)).join(', ')} MiB`);
+    sizes.push(now);
+  }
+  return services.map(({ name }, index) => {
+    const own = sizes.map((all) => Number(all[index]));
+    const what = `${name} on ${store}, heap after ${(10 * step).toLocaleString('en')} merges`;
+    const [ours, floor] = [spreadOf(own.slice(-1)), spreadOf(own.slice(0, 1))];
+    const floorIs = 'after a tenth of them';
+    return against({ what, unit: 'MiB', better: 'lower', ours, floor, floorIs }, { atMost: 1.1 });
+  });
+}
+
+/** During each round of sealed merges, a shared secret changes, and one minion gains a pillar and loses it again. */
+async function prepareRounds(bench: BenchStack): Promise<(round: number) => Promise<unknown>> {
+  const credentials = await bench.addMaster(MASTER);
+  const bridges = Array.from({ length: AT_ONCE }, () => bench.connectSealed(credentials));
+  const write = writeEstate(bench.api);
+  await fillBenchEstate(bench.api, MASTER);
+  for (const id of MINIONS) await write.minion(MASTER, id, ['role']);
+  const shared = await write.pillar({ tgt_type: 'collection', collection_id: 'role' }, 'rotated', '0', true);
+  const minionAt = (turn: number) => String(MINIONS[turn % MINIONS.length]);
+  const change = async (round: number) => {
+    await write.update(shared.pid, String(round));
+    const target = { tgt_type: 'minion', master: MASTER, minion_id: minionAt(round) };
+    await write.remove((await write.pillar(target, `brief_${round}`, 'x', true)).pid);
+  };
+  return (round) => {
+    let left = MERGES_PER_ROUND;
+    const asking = bridges.map(async (bridge) => {
+      while (left-- > 0) await askForPillar(bridge, minionAt(left));
+    });
+    return Promise.all([change(round), ...asking]);
+  };
+}
