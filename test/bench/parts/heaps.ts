@@ -21,7 +21,7 @@ export async function createHeapProbe(): Promise<HeapProbe> {
     async readMiB(pid) {
       const file = path.join(dir.path, String(pid));
       await rm(file, { force: true });
-      process.kill(pid, 'SIGUSR2');
+      process.kill(pid, 'SIGALRM');
       await eventually(`the heap of process ${pid}`, () => existsSync(file));
       return Number(await readFile(file, 'utf8')) / 2 ** 20;
     },
