@@ -4,10 +4,34 @@ const { Socket } = require('node:net');
 
 const { FAULTY_CLOCK_FILE: file = '', FAULTY_DETOURS: detours = '{}' } = process.env;
 
-let aheadMs = Number(readFileSync(file, 'utf8'));
+// The file says how far the date is ahead, and optionally how much of that is time that has passed.
+const readClock = () => `${readFileSync(file, 'utf8')} 0`.split(' ').map(Number);
+let [aheadMs, passedMs] = readClock();
+const passedAtStartMs = passedMs;
 watchFile(file, { interval: 250, persistent: false }, () => {
-  aheadMs = Number(readFileSync(file, 'utf8'));
+  [aheadMs, passedMs] = readClock();
+  endDuePauses();
 });
+const monotonic = performance.now.bind(performance);
+performance.now = () => monotonic() + passedMs - passedAtStartMs;
+
+// Timers follow the kernel's clock, so the pauses of jobs are ended here. Their callback is named `end`.
+const pauses = new Map();
+globalThis.setTimeout = new Proxy(setTimeout, {
+  apply(real, self, given) {
+    const timer = Reflect.apply(real, self, given);
+    const [end, ms] = given;
+    if (ms >= 2000 && /^end\d*$/u.test(end.name)) pauses.set(timer, { end, atMs: performance.now() + ms });
+    return timer;
+  },
+});
+function endDuePauses() {
+  for (const [timer, { end, atMs }] of [...pauses]) {
+    if (timer._destroyed) pauses.delete(timer);
+    else if (atMs <= performance.now()) end();
+  }
+}
+
 const { now } = Date;
 Date.now = () => now() + aheadMs;
 globalThis.Date = new Proxy(Date, {

@@ -8,7 +8,12 @@ import { waitFor } from './wait-for.ts';
 export type FaultyHost = AsyncDisposable & {
   /** The variables that put a service on this host. */
   env: Record<string, string>;
+  /** Makes the date wrong by this much, until it is set to 0. Processes notice within a quarter of a second. */
   setClockAhead(ms: number): Promise<void>;
+  /** Advances both the date and the monotonic clock, and runs the jobs that become due. Calls in flight may time out. */
+  passTime(ms: number): Promise<void>;
+  /** The host's date. */
+  nowMs(): number;
   /** Returns the links from this host to one kind of server. */
   linksTo(kind: string): readonly Link[];
 };
@@ -25,6 +30,11 @@ export async function createFaultyHost(
   const owned = new AsyncDisposableStack();
   const links = new Map<number, Link>();
   for (const port of Object.values(servers).flat()) links.set(port, owned.use(await openLink(port)));
+  const clock = { wrongMs: 0, passedMs: 0 };
+  const setClock = (change: Partial<typeof clock>): Promise<void> => {
+    const { wrongMs, passedMs } = Object.assign(clock, change);
+    return replaceFile(clockFile, `${wrongMs + passedMs} ${passedMs}`, { mode: 0o600 });
+  };
   return {
     env: {
       HOST_NAME: 'faulty',
@@ -32,7 +42,9 @@ export async function createFaultyHost(
       FAULTY_CLOCK_FILE: clockFile,
       FAULTY_DETOURS: JSON.stringify(Object.fromEntries(Array.from(links, ([to, { port }]) => [to, port]))),
     },
-    setClockAhead: (ms) => replaceFile(clockFile, String(ms), { mode: 0o600 }),
+    setClockAhead: (wrongMs) => setClock({ wrongMs }),
+    passTime: (ms) => setClock({ passedMs: clock.passedMs + ms }),
+    nowMs: () => Date.now() + clock.wrongMs + clock.passedMs,
     linksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };

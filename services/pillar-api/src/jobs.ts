@@ -3,6 +3,7 @@
 import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
@@ -52,6 +53,7 @@ export type JobParts = {
   config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs' | 'apiRole'>;
   store: EstateStore;
   estate: Estate;
+  dateGuard: DateGuard;
   memberships: MembershipRepair;
   relay: Relay;
   taskStates: TaskStates;

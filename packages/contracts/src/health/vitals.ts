@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { zTimedBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
+import { zDateJump } from './date-jump.ts';
 import { zFlowState } from './flows.ts';
 
 /** Every service process responds on this subject, as it does on `$SRV.PING`. */
@@ -37,6 +38,8 @@ export const zVitals = z.object({
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),
+  /** Sent after 0.5.0, by a process that has paused deletion by age. */
+  date_jump: zDateJump.optional(),
   /** Sent by pillar-api and pillar-merger, since 0.5.0: the requests over HTTP, or from masters, since it started. */
   requests: zAmount.optional(),
   /** Sent only by pillar-api, after 0.5.0: its API_ROLE. */

@@ -4,6 +4,7 @@ import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/e
 import { placeOf } from '@colonnade/estate-store/settings';
 import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
 import { createHealth, createMetrics, type Health, type Logger } from '@colonnade/service-kit';
+import { startDateGuard } from '@colonnade/service-kit/date-guard';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -11,6 +12,7 @@ import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/wa
 import { readOidc } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
+import { rememberInStore } from '../estate/date-memory.ts';
 import { watchWrites } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { recordRetired, retireBootstrapTokens } from '../identity/retired-token.ts';
@@ -34,6 +36,7 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   const signInSetup = readSignInSetup(config, events.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
+  const dateGuard = stack.use(await startDateGuard(rememberInStore(store), logger));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);
@@ -62,6 +65,7 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   return {
     ...opened,
     ...watchFitness(opened),
+    dateGuard,
     signInSetup,
     isRetired,
     oidc: readOidc(config, signInSetup.signInSettings?.people),

@@ -1,0 +1,66 @@
+import type { DateJump } from '@colonnade/contracts';
+import { startJob } from '../jobs/job.ts';
+import type { Logger } from '../telemetry.ts';
+import type { DateMemory } from './memory.ts';
+import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './rule.ts';
+
+/** Keeps a wrong date from deleting anything. */
+export type DateGuard = {
+  /**
+   * Returns the time to judge ages by, or undefined until the date has held for a day after a jump. Use this result
+   * instead of `Date.now()`, which may jump in the middle of a long deletion.
+   */
+  trustedNowMs(): number | undefined;
+};
+
+export type RunningDateGuard = DateGuard & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
+
+const LOOK_EVERY_MS = 5000;
+/** A restart forgets up to this much of the time that has been waited. */
+const SAVE_EVERY_MS = 600_000;
+
+/** @throws whatever reading the memory throws */
+export async function startDateGuard(
+  memory: DateMemory,
+  logger: Pick<Logger, 'warn'>,
+): Promise<RunningDateGuard> {
+  const look = followDate(parseMark((await memory.read()) ?? ''));
+  let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
+  const job = startJob({
+    everyMs: LOOK_EVERY_MS,
+    async run() {
+      const mark = look();
+      const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
+      if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_EVERY_MS) return;
+      await memory.write(formatMark(mark));
+      saved = mark;
+      if (hasChanged && mark.jump) logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
+    },
+    logFailure: (err) => logger.warn({ err }, 'the date could not be saved for the next start'),
+    logsOnce: true,
+  });
+  await job.idle();
+  return {
+    trustedNowMs() {
+      const { seenMs, jump } = look();
+      return jump === undefined ? seenMs : undefined;
+    },
+    vitals() {
+      const { jump } = look();
+      return jump === undefined ? {} : { date_jump: jump };
+    },
+    [Symbol.asyncDispose]: job.stop,
+  };
+}
+
+/** Returns a function that reads both clocks and updates the mark. */
+function followDate(earlier: DateMark | undefined): () => DateMark {
+  let mark = resumeMark(earlier ?? { seenMs: Date.now() }, Date.now());
+  let lookedAtMs = Math.round(performance.now());
+  return () => {
+    const atMs = Math.round(performance.now());
+    mark = advanceMark(mark, Date.now(), atMs - lookedAtMs);
+    lookedAtMs = atMs;
+    return mark;
+  };
+}

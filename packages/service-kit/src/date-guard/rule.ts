@@ -1,0 +1,38 @@
+import { DATE_LIMITS, type DateJump } from '@colonnade/contracts';
+
+/** The last date that a service saw, and the jump that it is still waiting out. */
+export type DateMark = { seenMs: number; jump?: DateJump | undefined };
+
+/** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
+export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
+  const byMs = nowMs - seenMs - elapsedMs;
+  if (Math.abs(byMs) > DATE_LIMITS.jumpMs) return markJump(nowMs, byMs, false);
+  if (jump === undefined || jump.wait_ms <= elapsedMs) return { seenMs: nowMs };
+  return { seenMs: nowMs, jump: { ...jump, wait_ms: jump.wait_ms - elapsedMs } };
+}
+
+/** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
+export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
+  const byMs = nowMs - seenMs;
+  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs) return markJump(nowMs, byMs, true);
+  return { seenMs: nowMs, jump };
+}
+
+function markJump(nowMs: number, byMs: number, atStart: boolean): DateMark {
+  return { seenMs: nowMs, jump: { by_ms: byMs, at_start: atStart, wait_ms: DATE_LIMITS.holdMs } };
+}
+
+/** The stored form is `SEEN`, or `SEEN BY WAIT start|running`, in milliseconds. */
+export function formatMark({ seenMs, jump }: DateMark): string {
+  if (jump === undefined) return String(seenMs);
+  return `${seenMs} ${jump.by_ms} ${jump.wait_ms} ${jump.at_start ? 'start' : 'running'}`;
+}
+
+/** @returns undefined if the text is not a mark */
+export function parseMark(text: string): DateMark | undefined {
+  const [, seen, by, wait, when] = /^(\d{1,15})(?: (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
+  if (seen === undefined) return undefined;
+  if (by === undefined) return { seenMs: Number(seen) };
+  const jump = { by_ms: Number(by), at_start: when === 'start', wait_ms: Number(wait) };
+  return { seenMs: Number(seen), jump };
+}
