@@ -1,0 +1,155 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { admitMaster, connectBridge, createApiClient, type MasterCredentials, registerMaster, type Stack, startStack } from '@colonnade/embedded';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { createFaultyHost, type FaultyHost } from '../support/faulty-host.ts';
+import { watchHealth } from '../support/health.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const PATIENTLY = { limitMs: 120_000, everyMs: 300 };
+const SETTINGS = {
+  HISTORY_KEEP_DAYS: '100',
+  KMS_KEY_MAX_AGE_S: String(30 * 86_400),
+  KMS_KEY_PREPUBLISH_S: '3',
+};
+
+const owned = new AsyncDisposableStack();
+let dir: string;
+let host: FaultyHost;
+let stack: Stack;
+let master: MasterCredentials;
+const pids = new Map<string, string>();
+
+const api = () => createApiClient(stack.api.url, stack.secrets.adminToken);
+const health = () => watchHealth(stack.api.url, stack.secrets.adminToken);
+const until = <T>(what: string, look: () => T | Promise<T>) => waitFor(what, look, PATIENTLY);
+const isNow = (time: string): boolean => Math.abs(Date.parse(time) - host.nowMs()) < HOUR_MS;
+
+async function send<T>(method: 'GET' | 'POST', route: string, body?: object): Promise<T> {
+  return toPlain((await api().call(method, route, body && fromPlain(body))).value ?? null) as T;
+}
+
+const list = async <T>(route: string): Promise<T[]> => (await send<{ items: T[] }>('GET', route)).items;
+const countVersions = async (name: string) => (await list(`/pillars/${pids.get(name)}/versions`)).length;
+const listGenerations = async () => (await list<{ id: string }>('/generations')).map(({ id }) => id);
+
+async function addRecipe(name: string, recipe: object): Promise<void> {
+  const body = { tgt_type: 'root', name, outline: { '!generate': recipe } };
+  pids.set(name, (await send<{ pid: string }>('POST', '/pillars', body)).pid);
+}
+
+async function receive() {
+  const login = { username: master.redisUser, password: master.redisPassword };
+  await using bridge = connectBridge({ host: stack.redis.host, port: stack.redis.port, ...master, ...login });
+  const reply = await bridge.ask({ minionId: 'web' });
+  assert.ok(reply.ok);
+  return toPlain(reply.pillar) as { daily: string; yearly: string; later: string; tls: { cert: string } };
+}
+
+async function restart(whileStopped?: () => Promise<void>): Promise<void> {
+  await stack?.[Symbol.asyncDispose]();
+  await whileStopped?.();
+  stack = await startStack({ dir, report() {}, env: { ...host.env, ...SETTINGS } });
+}
+
+async function untilKeysRotate(): Promise<void> {
+  await until('new versions of both keys', async () => {
+    const keys = await list<{ versions: { created_at: string }[] }>('/keys');
+    return keys.every(({ versions }) => versions.some((one) => isNow(one.created_at)));
+  });
+}
+
+async function passTime(ms: number): Promise<void> {
+  await host.passTime(ms);
+  await until('the new date', async () => isNow((await health().report()).at));
+}
+
+before(async () => {
+  dir = owned.use(await tempDir('wrong-date')).path;
+  host = owned.use(await createFaultyHost(dir, {}));
+  await restart();
+  owned.defer(() => stack[Symbol.asyncDispose]());
+  master = await registerMaster(api(), 'east', []);
+  await admitMaster(stack.redis, master);
+  await send('POST', '/authorities', { name: 'internal', hosts: ['east/*'], names: ['shop.example'] });
+  await addRecipe('tls', { type: 'certificate', ca: 'internal', names: ['shop.example'] });
+  await addRecipe('daily', { type: 'password', every: '1d' });
+  await addRecipe('yearly', { type: 'password', every: '365d' });
+  await until('a pillar', receive);
+  await until('a generation', async () => (await listGenerations()).length);
+});
+after(() => owned.disposeAsync());
+
+test('a jump back is reported, and replaces no password or certificate', async () => {
+  const earlier = await receive();
+  await host.setClockAhead(-400 * DAY_MS);
+  await health().untilNamed('date', /jumped back by 400 days/u, 'warnings');
+  // This value proves that the generator has run, and that a key still encrypts.
+  await addRecipe('witness', { type: 'password', every: '1h' });
+  await passTime(HOUR_MS);
+  await until('a rotation', async () => (await countVersions('witness')) > 1);
+  await host.setClockAhead(0);
+  const { daily, yearly, tls } = await until('a pillar', receive);
+  assert.deepEqual({ daily, yearly, tls }, earlier);
+});
+
+test('after a jump ahead is corrected, certificates, generations and schedules recover', async () => {
+  await host.setClockAhead(400 * DAY_MS);
+  await until('a certificate from the future', async () => (await countVersions('tls')) > 1);
+  await until('a password from the future', async () => (await countVersions('daily')) > 1);
+  await until('a generation from the future', async () => (await listGenerations()).some(isNow));
+  await untilKeysRotate();
+
+  await host.setClockAhead(0);
+  await until('a valid certificate', async () => isNow(new X509Certificate((await receive()).tls.cert).validFrom));
+  await until("a generation with today's date", async () => isNow((await listGenerations())[0] ?? ''));
+  await addRecipe('later', { type: 'password', every: '1d' });
+  const earlier = await receive();
+  await passTime(25 * HOUR_MS);
+  await until('both daily passwords', async () => {
+    const { daily, later } = await receive();
+    return daily !== earlier.daily && later !== earlier.later;
+  });
+  assert.equal((await receive()).yearly, earlier.yearly);
+  await passTime(30 * DAY_MS);
+  await untilKeysRotate();
+  assert.doesNotMatch(await health().warnings(), /deleted by age/u);
+});
+
+test('after a start under a later date, nothing is deleted until the services have run for a day', async () => {
+  const stamp = new Date().toISOString().replaceAll(':', '-').replace('Z', '');
+  const auditFile = path.join(dir, 'audit', `audit-${stamp}.log.gz`);
+  const revocation = path.join(dir, 'kms', 'revoked', 'a'.repeat(16));
+  const generation = await until('a generation', async () => (await listGenerations()).find(isNow));
+  const findKept = async () => ({
+    auditFile: existsSync(auditFile),
+    generation: (await listGenerations()).includes(generation),
+    version: (await api().send('GET', `/pillars/${pids.get('daily')}/versions/1`)).status === 200,
+  });
+  await restart(async () => {
+    await writeFile(auditFile, gzipSync(''));
+    const until_s = Math.round((host.nowMs() + DAY_MS) / 1000);
+    await writeFile(revocation, JSON.stringify({ until_s }), { mode: 0o600 });
+    await host.passTime(400 * DAY_MS);
+  });
+  const all = 'audit-sink, crypto-kms, hook-runner, pillar-api';
+  await health().untilNamed('date', new RegExp(`400 days later.*${all}.*24 hours`, 'u'), 'warnings');
+  await passTime(13 * HOUR_MS);
+  await health().untilNamed('date', new RegExp(`${all}.*11 hours`, 'u'), 'warnings');
+  await restart();
+  await health().untilNamed('date', new RegExp(`${all}.*11 hours`, 'u'), 'warnings');
+  assert.deepEqual(await until('an answer', findKept), { auditFile: true, generation: true, version: true });
+  assert.ok(existsSync(revocation));
+
+  await passTime(12 * HOUR_MS);
+  await until('the deletions', async () => !Object.values(await findKept()).includes(true));
+  assert.doesNotMatch(await health().warnings(), /deleted by age/u);
+});
