@@ -49,7 +49,7 @@ async function addRecipe(name: string, recipe: object): Promise<void> {
 async function receive() {
   const login = { username: master.redisUser, password: master.redisPassword };
   await using bridge = connectBridge({ host: stack.redis.host, port: stack.redis.port, ...master, ...login });
-  const reply = await bridge.ask({ minionId: 'web' });
+  const reply = await bridge.ask({ minionId: 'web', pillarenv: 'base' });
   assert.ok(reply.ok);
   return toPlain(reply.pillar) as { daily: string; yearly: string; later: string; tls: { cert: string } };
 }

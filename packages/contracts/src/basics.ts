@@ -9,3 +9,4 @@ export * from './pillars/pillarenv.ts';
 export * from './pillars/secret-order.ts';
 export * from './pillars/stored-outline.ts';
 export * from './pillars/task-states.ts';
+export * from './wrong-date.ts';

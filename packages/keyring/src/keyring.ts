@@ -117,11 +117,17 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     readAtMs = startedMs;
     return isChanged || isNew;
   };
-  const view = (): KeyVersion[] => viewOf(files(), log.rules(), uses, nowMs());
+  // A date that is set back must neither leave the key without an active version nor bring back a barred one.
+  const usableNowMs = (): number => {
+    const { minVersion } = log.rules();
+    const usable = files().filter((one) => one.version >= minVersion && one.destroyed_at_ms === null);
+    return Math.max(nowMs(), Math.min(...usable.map((one) => one.active_from_ms)));
+  };
+  const view = (): KeyVersion[] => viewOf(files(), log.rules(), uses, usableNowMs());
   const viewVersion = (version: number) => view().find((one) => one.version === version);
   const decide = async (decision: KeyDecision): Promise<KeyVersion> => {
     await refresh();
-    const activeVersion = activeOf(files(), nowMs())?.version ?? 0;
+    const activeVersion = activeOf(files(), usableNowMs())?.version ?? 0;
     const known = { state: viewVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
     checkDecision(decision, log.rules(), known);
     if (!(await log.append(decision, nowMs())))
@@ -151,7 +157,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   return {
     name,
     active() {
-      const version = activeOf(files(), nowMs());
+      const version = activeOf(files(), usableNowMs());
       const key = version && stored.find(version.kid)?.key;
       if (version === undefined || key === undefined)
         throw new ColonnadeError('key_not_configured', `no version of the key ${name} is active`);
@@ -168,7 +174,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       // already has it. If the clock went back, we can't tell how long ago that read was.
       const sinceMs = nowMs() - readAtMs;
       if (sinceMs < 0 || sinceMs >= prepublishMs / 2) await refresh();
-      const active = activeOf(files(), nowMs());
+      const active = activeOf(files(), usableNowMs());
       if (active !== undefined) await uses.claim(active.version, encryptions);
     },
     versions: view,

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { createAuditWatch, openPolicySource } from '@colonnade/audit';
-import { type EventFilter, filterBy, type KnownStretches } from '@colonnade/audit-log';
+import { type EventFilter, filterBy, type KnownStretches, namesOf } from '@colonnade/audit-log';
 import { createReloadingPoster, readKubeconfig } from '@colonnade/audit-webhook';
 import { type Bus, connectService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
@@ -26,6 +26,7 @@ import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { type RunningDateGuard, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
 
@@ -49,6 +50,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const bus = started.use(await connectService('audit-sink', config, logger, metrics));
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
+  const dateGuard = started.use(await guardLog(config.logPath, logger));
   const known = createKnownStretches();
   const routes = [searchRoute(config, known, bus)];
   const health = createHealth();
@@ -57,6 +59,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
   });
   const readVitals = withReadiness(health, async () => ({
+    ...dateGuard?.vitals(),
     ...(await readOfHost()),
     webhook_records: await telemetry.countWebhookRecords(),
   }));
@@ -88,7 +91,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
-  const file = logBackend(config, { bus, telemetry, wakePruning }, filterOf(config.logPolicyFile), known);
+  const file = logBackend(config, { bus, telemetry, wakePruning, dateGuard }, filterOf(config.logPolicyFile), known);
   const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));
@@ -127,6 +130,12 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     announce: { url: ops.url, ...(ingestUrl === undefined ? {} : { ingestUrl }) },
     [Symbol.asyncDispose]: () => running.disposeAsync(),
   };
+}
+
+async function guardLog(logPath: string, logger: Logger): Promise<RunningDateGuard | undefined> {
+  if (logPath === '-') return undefined;
+  const { dir, journal } = namesOf(logPath);
+  return await startDateGuard(rememberInFolder(dir, journal), logger);
 }
 
 function logBackend(

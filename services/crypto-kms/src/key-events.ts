@@ -16,12 +16,14 @@ import type { Keyring, KeyVersion, State } from '@colonnade/keyring';
 import { zKeyName } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { Telemetry } from './telemetry.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const BUDGET_MS = 2000;
 const FOLDER = 'keys-told';
 
 type Options = {
   state: State;
+  dateGuard: DateGuard;
   bus: Pick<Bus, 'publishDurable'>;
   telemetry: Pick<Telemetry, 'keysRead' | 'keyEventPublished'>;
 };
@@ -34,24 +36,25 @@ type Options = {
  */
 export async function openKeyEvents(
   keyring: Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>,
-  { state, bus, telemetry }: Options,
+  { state, bus, telemetry, dateGuard }: Options,
 ): Promise<() => Promise<void>> {
   state.open(FOLDER);
   const file = path.join(FOLDER, `${keyring.name}.json`);
   const read = () => state.read(file, zPublishedKey);
   const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
+  const since = (last: PublishedKey | undefined) => eventsSince(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
   let published = await read();
   if (published === undefined) {
-    published = eventsSince(undefined, keyring, Date.now()).published;
+    published = since(undefined).published;
     await write(published);
   }
   return async () => {
-    if (eventsSince(published, keyring, Date.now()).events.length === 0) return;
+    if (since(published).events.length === 0) return;
     // Another replica may already have published these events, possibly from a newer keyring.
     await state.refresh();
     published = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
-    const now = eventsSince(published, keyring, Date.now());
+    const now = since(published);
     for (const event of now.events) await publish(bus, event);
     if (now.events.length > 0 || published === undefined) await write(now.published);
     published = now.published;
@@ -106,17 +109,19 @@ type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
  * Returns a key's events since its last published state, along with the new state. Event IDs are the same on every
  * replica and every retry. The first time a key is seen, there are no events and its current state becomes the
  * baseline.
+ * @param erasedUpToMs a version that is due after this time has not been erased
  */
 export function eventsSince(
   published: PublishedKey | undefined,
   keyring: KeyringView,
   nowMs: number,
+  erasedUpToMs: number = nowMs,
 ): { events: CloudEvent[]; published: PublishedKey } {
   const versions = keyring.versions();
   const before = new Map(published?.versions.map((one) => [one.version, one]));
   const events: CloudEvent[] = [];
   const after = versions.map((version) => {
-    const is = publishedStateOf(version, nowMs);
+    const is = publishedStateOf(version, erasedUpToMs);
     const was = before.get(version.version);
     const steps = published === undefined ? [] : stepsOf(was, is);
     for (const type of steps)

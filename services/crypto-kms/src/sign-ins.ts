@@ -4,6 +4,7 @@ import { removeExpired, type State } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { Readers } from './api-tokens.ts';
 import type { Holder } from './grants.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const GROUP = 'sign-ins';
 const ID = /^[0-9a-f]{32}$/u;
@@ -40,7 +41,7 @@ export type SignIns = {
   end(tokenId: string): Promise<boolean>;
 };
 
-export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignIns {
+export function openSignIns(state: State, readers: Pick<Readers, 'find'>, dateGuard: DateGuard): SignIns {
   state.open(GROUP);
   const fileOf = (tokenId: string) => `${GROUP}/${tokenId}.json`;
   const readLive = async (tokenId: string) => {
@@ -65,7 +66,7 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignI
       };
     },
     async add(signIn, nowMs) {
-      await makeRoom(state, signIn.sub, nowMs);
+      await makeRoom(state, signIn.sub, nowMs, dateGuard);
       const entry: SignIn = { format: 'colonnade-sign-in/1', ...signIn, ended: false };
       const isApiToken = (await readers.find(entry.token_id)) !== undefined;
       if (isApiToken || !(await state.create(fileOf(entry.token_id), zSignIn, entry)))
@@ -86,11 +87,12 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignI
  * Removes expired sign-ins and enforces the limits, because the whole state must fit in one message.
  * @throws ColonnadeError `rate_limited`
  */
-async function makeRoom(state: State, sub: string, nowMs: number): Promise<void> {
+async function makeRoom(state: State, sub: string, nowMs: number, dateGuard: DateGuard): Promise<void> {
   await state.refresh();
+  const mayRemove = dateGuard.trustedNowMs() !== undefined || state.list(GROUP).length >= LIMITS.signIns;
   const kept: SignIn[] = [];
   await removeExpired(state, GROUP, zSignIn, (signIn) => {
-    if (signIn.expires_at_ms <= nowMs) return true;
+    if (signIn.expires_at_ms <= nowMs) return mayRemove;
     kept.push(signIn);
     return false;
   });

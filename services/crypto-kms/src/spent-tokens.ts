@@ -19,6 +19,7 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
 /**
  * Stores one file per revoked token, `revoked/<jti>`. With no shared list to rewrite or reload, processes can't undo
  * each other's changes or fall out of sync. A file is removed once its token is sure to have expired.
+ * @param nowS must never be ahead, or a revoked token would work again once the date is corrected
  */
 export async function openRevocations(state: State, nowS: () => number): Promise<Revocations> {
   const dir = 'revoked';

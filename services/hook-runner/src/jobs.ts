@@ -18,6 +18,7 @@ import type { RunStore } from './store/run-store.ts';
 import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const LONGEST_SPACING_MS = 200;
 
@@ -48,6 +49,7 @@ export type LeaderParts = {
   /** Set if standbys run hooks too. Only the first attempt at a service's event uses it. */
   shared: { runner: Runner; atOnce(): number } | undefined;
   scheduler: Scheduler;
+  dateGuard: DateGuard;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
   noteTouched(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
@@ -57,7 +59,7 @@ export type LeaderParts = {
 
 /** The leader's jobs, which all stop before its store is closed. */
 export function leaderJobs(parts: LeaderParts) {
-  const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
+  const { config, bus, store, runner, scheduler, telemetry, dateGuard, noteTouched, stopHooks: hooks } = parts;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
   /** A NATS consumer runs as one long round, and retries failed batches on its own. */
@@ -89,7 +91,7 @@ export function leaderJobs(parts: LeaderParts) {
     retryEvents: {
       everyMs: 1000,
       run: ({ signal }) =>
-        retryEvents(config, { bus, retries, runner, telemetry }, { taking: signal, hooks }),
+        retryEvents(config, { bus, retries, runner, telemetry, dateGuard }, { taking: signal, hooks }),
       backoff: { firstMs: 1000, maxMs: 10_000 },
       logFailure: telemetry.retriesFailed,
     },
@@ -110,13 +112,13 @@ export function leaderJobs(parts: LeaderParts) {
     },
     sendRefreshes: {
       everyMs: 500,
-      run: ({ signal }) => sendRefreshes({ config, bus, store: generations, telemetry }, signal),
+      run: ({ signal }) => sendRefreshes({ config, bus, store: generations, telemetry, dateGuard }, signal),
       backoff: { firstMs: 5000 },
       logFailure: telemetry.refreshFailed,
     },
     pruneHistory: {
       everyMs: 3_600_000,
-      run: () => pruneHistory(config, store),
+      run: () => pruneHistory(config, store, dateGuard),
       logFailure: telemetry.pruneFailed,
     },
   } satisfies JobTable;

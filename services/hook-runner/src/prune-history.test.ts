@@ -13,13 +13,13 @@ const store = { ...forgetful, generations: forgetful, retries: forgetful } as un
 test('removes old inventories, and ignores a missing folder or file', async () => {
   await using dir = await tempDir('prune');
   const config = { stateDir: dir.path, historyDays: 30 };
-  await pruneHistory(config, store);
+  await pruneHistory(config, store, { trustedNowMs: Date.now });
   const folder = inventoryFolder(config);
   await mkdir(folder, { recursive: true });
   await symlink('nowhere', path.join(folder, 'gone.json'));
   for (const name of ['new.json', 'old.json']) await writeFile(path.join(folder, name), '{}');
   await utimes(path.join(folder, 'old.json'), 0, 0);
-  await pruneHistory(config, store);
+  await pruneHistory(config, store, { trustedNowMs: Date.now });
   assert.deepEqual((await readdir(folder)).sort(), ['gone.json', 'new.json']);
 });
 
@@ -30,5 +30,5 @@ test('fails if the inventory folder cannot be read', async () => {
   await mkdir(path.dirname(folder));
   // Use a symlink loop, because file permissions would not stop root.
   await symlink(folder, folder);
-  await assert.rejects(pruneHistory(config, store), { code: 'ELOOP' });
+  await assert.rejects(pruneHistory(config, store, { trustedNowMs: Date.now }), { code: 'ELOOP' });
 });

@@ -4,6 +4,7 @@ import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { HookRunnerConfig } from './config.ts';
 import { inventoryFolder } from './inventories.ts';
 import type { RunStore } from './store/run-store.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const DAY_MS = 86_400_000;
 
@@ -11,8 +12,11 @@ const DAY_MS = 86_400_000;
 export async function pruneHistory(
   config: Pick<HookRunnerConfig, 'historyDays' | 'stateDir'>,
   store: RunStore,
+  dateGuard: DateGuard,
 ): Promise<void> {
-  const beforeMs = Date.now() - config.historyDays * DAY_MS;
+  const nowMs = dateGuard.trustedNowMs();
+  if (nowMs === undefined) return;
+  const beforeMs = nowMs - config.historyDays * DAY_MS;
   try {
     store.forgetBefore(beforeMs);
     store.generations.forgetBefore(beforeMs);

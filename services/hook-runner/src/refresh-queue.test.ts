@@ -60,6 +60,7 @@ describe('the queue', () => {
       bus,
       store: { generations: store },
       runner: {},
+      dateGuard: { trustedNowMs: Date.now },
       telemetry,
     } as unknown as LeaderParts;
     await using job = startJob(leaderJobs(parts).sendRefreshes);

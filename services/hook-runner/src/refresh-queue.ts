@@ -7,6 +7,7 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 import type { HookRunnerConfig } from './config.ts';
 import type { GenerationStore } from './store/generation-store.ts';
 import type { Telemetry } from './telemetry.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 /**
  * The folder where hooks queue lists of minions to refresh. See `policy-generation-finished/50-salt-refresh-pillar`.
@@ -51,6 +52,7 @@ type RefreshDeps = {
   bus: Pick<Bus, 'request'>;
   store: Pick<GenerationStore, 'noteRefresh'>;
   telemetry: Telemetry;
+  dateGuard: DateGuard;
 };
 
 /**
@@ -79,13 +81,13 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
   if (failures.length > 0) throw failures[0];
 }
 
-async function sendList(file: string, { config, bus, store, telemetry }: RefreshDeps): Promise<void> {
+async function sendList(file: string, { config, bus, store, telemetry, dateGuard }: RefreshDeps): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
   const { byMaster, bad } = parseRefreshList(await readFile(file, 'utf8'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
   const count = names.length;
   if (bad > 0) telemetry.refreshUnreadable(generation, bad);
-  if (Date.now() - (await stat(file)).mtimeMs > config.refreshKeepMs) {
+  if ((dateGuard.trustedNowMs() ?? 0) - (await stat(file)).mtimeMs > config.refreshKeepMs) {
     store.noteRefresh(generation, 'dropped', names);
     telemetry.refreshDropped(generation, count);
   } else {

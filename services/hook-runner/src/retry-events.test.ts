@@ -73,7 +73,8 @@ async function startWorld() {
   store.retries.add({ run: planned.id, subject: 'x', seq: 7, payload }, 5000);
   const letters: Parameters<Bus['publishDurable']>[0][] = [];
   const bus = { publishDurable: async (letter: (typeof letters)[number]) => void letters.push(letter) };
-  const parts = { config, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
+  const dateGuard = { trustedNowMs: Date.now };
+  const parts = { config, dateGuard, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
   const job = owned.use(startJob(leaderJobs(parts as unknown as LeaderParts).retryEvents));
   return {
     letters,

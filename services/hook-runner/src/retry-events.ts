@@ -25,6 +25,7 @@ import { explainFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;
@@ -34,6 +35,7 @@ type Deps = {
   retries: EventRetries;
   runner: Pick<Runner, 'run'>;
   telemetry: Telemetry;
+  dateGuard: DateGuard;
 };
 
 export function eventRetryInMs(tries: number): number {
@@ -92,7 +94,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
       if (one.isAsked) await publishLetter(one, event, undefined, deps.bus);
       return retries.drop(one.run);
     }
-    if (one.ageMs < forMs) {
+    if (one.ageMs < forMs || deps.dateGuard.trustedNowMs() === undefined) {
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
     await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);

@@ -32,6 +32,7 @@ import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 import { createRunnerVitals, type ReadVitals } from './vitals.ts';
+import { type DateWatch, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 
 export type HookRunner = Running & { url: string };
 
@@ -66,7 +67,9 @@ export async function createHookRunner(
   const taking = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
-  const readVitals = withReadiness(health, createRunnerVitals(config));
+  const dateGuard = started.use(await startDateGuard(rememberInFolder(config.stateDir), logger));
+  const readOwn = withReadiness(health, createRunnerVitals(config));
+  const readVitals: ReadVitals = async (...role) => ({ ...(await readOwn(...role)), ...dateGuard.vitals() });
   let canLead = false;
   const fitness = started.use(
     startFitness({
@@ -83,7 +86,7 @@ export async function createHookRunner(
   let isLeading = false;
   const work: LeadParts['work'] = async ({ store, lost, isHeld }, standDown, term) => {
     isLeading = true;
-    const leader = { store, auditor, telemetry, env, readVitals, isHeld, term };
+    const leader = { store, auditor, telemetry, env, readVitals, isHeld, term, dateGuard };
     await runHooksOf(config, bus, leader, stopWith(stop, lost, standDown)).finally(() => {
       isLeading = false;
     });
@@ -99,7 +102,7 @@ export async function createHookRunner(
     canLead = can;
   };
   const leading = startJob(
-    leadJob({ config, bus, telemetry, fitness, readStandbyVitals, noteCanLead, stopHooks: stop.hooks, work }),
+    leadJob({ config, bus, telemetry, fitness, dateGuard, readStandbyVitals, noteCanLead, stopHooks: stop.hooks, work }),
   );
   started.defer(async () => {
     taking.abort();
@@ -117,7 +120,7 @@ export async function createHookRunner(
   };
 }
 
-type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals; term: string | undefined };
+type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { dateGuard: DateWatch; readVitals: ReadVitals; term: string | undefined };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
 /**
@@ -130,7 +133,7 @@ function stopWith({ taking, hooks }: Stop, lost: AbortSignal, standDown: AbortSi
 
 /** Does the leader's work until the process is told to stop or loses leadership. */
 async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, stop: Stop): Promise<void> {
-  const { store, telemetry } = deps;
+  const { store, telemetry, dateGuard } = deps;
   const { generations, retries } = store;
   const runner = createRunner(config, deps);
   using dispatcher =
@@ -142,7 +145,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
     atOnce: dispatcher.capacity,
   };
   const running = new Set<Progress>();
-  const scheduler = createScheduler(config, { bus, store: generations, runner, telemetry, running });
+  const scheduler = createScheduler(config, { bus, store: generations, runner, telemetry, running, dateGuard });
   const noteTouched: LeaderParts['noteTouched'] = (touched, how = {}) => {
     generations.touch(touched, how);
     scheduler.noteChange();
@@ -156,6 +159,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
       runner,
       shared,
       scheduler,
+      dateGuard,
       telemetry,
       noteTouched,
       stopHooks: stop.hooks,

@@ -141,7 +141,7 @@ export function estateJobs(
   } satisfies JobTable;
 }
 
-export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate'>) {
+export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>) {
   const { config, store, retention, rewrap, events } = parts;
   const leases = leasesOf(store, config);
   return {
@@ -165,18 +165,19 @@ export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewr
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.signIns,
-      run: () => sweepSignIns(store),
+      run: () => sweepSignIns(store, parts.dateGuard),
       logFailure: (error) => events.jobFailed('sweepSignIns', error),
     },
     closeExpiredProposals: {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
-      run: () => closeExpired(parts.estate),
+      run: () => closeExpired(parts.estate, parts.dateGuard),
       logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
       everyMs: 60_000,
+      when: () => parts.dateGuard.trustedNowMs() !== undefined,
       run: () => sweepImports(store, events),
       logFailure: (error) => events.jobFailed('sweepImports', error),
     },

@@ -6,6 +6,7 @@ import type { Estate } from '../src/estate/estate.ts';
 import type { Change } from '../src/estate/pipeline-types.ts';
 import { createMembershipRepair } from '../src/minions/membership/repair.ts';
 import { join, listEnvs, openEstate, place, tell } from './narrow-estate.ts';
+import { mockClocks } from '../../../test/support/mock-clocks.ts';
 
 const MINIONS = ['a.example', 'b.example', 'c.example'];
 
@@ -16,7 +17,7 @@ function rule(id: string, site: string | undefined): Mutation {
 
 /** `a` is in Frankfurt, and the others are in Amsterdam. */
 async function openRepair(t: TestContext) {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   const { store, write, [Symbol.asyncDispose]: close } = await openEstate();
   t.after(close);
   await write([listEnvs([], 'absent'), place('db', undefined, 'absent'), place('web', undefined, 'absent')]);

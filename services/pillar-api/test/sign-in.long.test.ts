@@ -236,7 +236,7 @@ describe('a person', () => {
     assert.equal((await as(bob.token).send('DELETE', '/sign-in')).status, 204);
     assert.deepEqual([await statusOf(bob.token), await statusOf(other.token)], [401, 200]);
     await using store = await openSqliteStore({ path: world.storePath });
-    await sweepSignIns(store);
+    await sweepSignIns(store, { trustedNowMs: Date.now });
     assert.equal(await store.getToken(bob.id), undefined);
     assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
   });

@@ -38,8 +38,8 @@ export function createMergerVitals(config: MergerConfig, readChannels: () => Own
     },
     notePlain: (master) => void keys.delete(master),
     async read() {
-      for (const [name, { at_ms }] of keys) if (Date.now() - at_ms > IN_USE_MS) keys.delete(name);
-      for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
+      for (const [name, { at_ms }] of keys) if (Math.abs(Date.now() - at_ms) > IN_USE_MS) keys.delete(name);
+      for (const [id, { atMs }] of used) if (Math.abs(Date.now() - atMs) > IN_USE_MS) used.delete(id);
       return {
         ...(await readRedis()),
         bridge_keys: [...keys.values()],

@@ -1,5 +1,6 @@
 import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
 import type { MinionStateRow } from '../records/minion-states.ts';
+import { isFromFuture } from '@colonnade/contracts/basics';
 
 export function blankState(
   { master, id }: { master: string; id: string },
@@ -71,8 +72,13 @@ export function findLacking(row: MinionStateRow): string | undefined {
   const { servedTick, servedGeneration, acceptedGeneration, changedTick = 0 } = row;
   if (servedTick === undefined) return undefined;
   if (servedGeneration !== undefined && acceptedGeneration !== undefined)
-    return servedGeneration < acceptedGeneration ? acceptedGeneration : undefined;
+    return precedes(servedGeneration, acceptedGeneration) ? acceptedGeneration : undefined;
   return servedTick < changedTick ? row.changedGeneration : undefined;
+}
+
+/** IDs are times. One from the future was made before the date was corrected, so it precedes a current one. */
+function precedes(served: string, accepted: string): boolean {
+  return served < accepted || (isFromFuture(Date.parse(served)) && !isFromFuture(Date.parse(accepted)));
 }
 
 function withState(row: MinionStateRow): MinionStateRow {

@@ -246,6 +246,7 @@ export function testFleet(create: h.CreateHarness): void {
       const tick = await h.writeTick(store, h.putToken('t1'));
       const noted = async () => (await store.getToken('t1'))?.lastUsedAtMs;
       assert.equal(await noted(), undefined);
+      await store.noteTokenUse('t1', h.NOW_MS + 400 * 86_400_000);
       await store.noteTokenUse('t1', h.NOW_MS + 5);
       await store.noteTokenUse('t1', h.NOW_MS + 3);
       assert.equal(await noted(), h.NOW_MS + 5);

@@ -1,4 +1,4 @@
-import type { DateJump } from '@colonnade/contracts';
+import { ColonnadeError, DATE_LIMITS, type DateJump } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
 import type { DateMemory } from './memory.ts';
@@ -13,18 +13,29 @@ export type DateGuard = {
   trustedNowMs(): number | undefined;
 };
 
-export type RunningDateGuard = DateGuard & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
+export type DateWatch = DateGuard & {
+  /** Returns the date without any recent jump ahead. It suits the rare work that can't wait, such as making room. */
+  earliestNowMs(): number;
+  /** Whether the date is behind the last trusted one. Correcting a recent jump ahead doesn't count. */
+  isSetBack(): boolean;
+};
+
+export type RunningDateGuard = DateWatch & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
 
 const LOOK_EVERY_MS = 5000;
 /** A restart forgets up to this much of the time that has been waited. */
 const SAVE_EVERY_MS = 600_000;
 
-/** @throws whatever reading the memory throws */
+/** @throws ColonnadeError if the memory is in a store that is unavailable */
 export async function startDateGuard(
   memory: DateMemory,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
-  const look = followDate(parseMark((await memory.read()) ?? ''));
+  const line = await memory.read().catch((err: unknown) => {
+    if (err instanceof ColonnadeError) throw err;
+    logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
+  });
+  const look = followDate(parseMark(line ?? ''));
   let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
   const job = startJob({
     everyMs: LOOK_EVERY_MS,
@@ -45,6 +56,11 @@ export async function startDateGuard(
       const { seenMs, jump } = look();
       return jump === undefined ? seenMs : undefined;
     },
+    earliestNowMs() {
+      const { seenMs, jump } = look();
+      return seenMs - Math.max(0, jump?.net_ms ?? 0);
+    },
+    isSetBack: () => (look().jump?.net_ms ?? 0) < -DATE_LIMITS.jumpMs,
     vitals() {
       const { jump } = look();
       return jump === undefined ? {} : { date_jump: jump };

@@ -1,4 +1,5 @@
-import { readFile } from 'node:fs/promises';
+import { mkdir, readFile, stat } from 'node:fs/promises';
+import path from 'node:path';
 import { ignoreMissing } from '../ignore-missing.ts';
 import { replaceFile } from '../replace-file.ts';
 
@@ -8,10 +9,18 @@ export type DateMemory = {
   write(line: string): Promise<void>;
 };
 
-/** Nothing is written until the service has created the file's folder. */
-export function rememberInFile(file: string): DateMemory {
+/** @param witness a file whose last change dates a folder that an earlier release wrote */
+export function rememberInFolder(dir: string, witness?: string): DateMemory {
+  const file = path.join(dir, '.last-date');
   return {
-    read: () => readFile(file, 'utf8').catch(ignoreMissing),
-    write: (line) => replaceFile(file, `${line}\n`, { mode: 0o600 }).catch(ignoreMissing),
+    async read() {
+      const line = await readFile(file, 'utf8').catch(ignoreMissing);
+      if (line !== undefined || witness === undefined) return line;
+      return (await stat(witness).catch(ignoreMissing))?.mtimeMs.toFixed();
+    },
+    async write(line) {
+      await mkdir(dir, { recursive: true, mode: 0o700 });
+      await replaceFile(file, `${line}\n`, { mode: 0o600 });
+    },
   };
 }

@@ -6,7 +6,7 @@ export type DateMark = { seenMs: number; jump?: DateJump | undefined };
 /** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
 export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
   const byMs = nowMs - seenMs - elapsedMs;
-  if (Math.abs(byMs) > DATE_LIMITS.jumpMs) return markJump(nowMs, byMs, false);
+  if (Math.abs(byMs) > DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, byMs, false) };
   if (jump === undefined || jump.wait_ms <= elapsedMs) return { seenMs: nowMs };
   return { seenMs: nowMs, jump: { ...jump, wait_ms: jump.wait_ms - elapsedMs } };
 }
@@ -14,25 +14,25 @@ export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
 export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
   const byMs = nowMs - seenMs;
-  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs) return markJump(nowMs, byMs, true);
+  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, byMs, true) };
   return { seenMs: nowMs, jump };
 }
 
-function markJump(nowMs: number, byMs: number, atStart: boolean): DateMark {
-  return { seenMs: nowMs, jump: { by_ms: byMs, at_start: atStart, wait_ms: DATE_LIMITS.holdMs } };
+function addJump(earlier: DateJump | undefined, by_ms: number, at_start: boolean): DateJump {
+  return { by_ms, net_ms: (earlier?.net_ms ?? 0) + by_ms, at_start, wait_ms: DATE_LIMITS.holdMs };
 }
 
-/** The stored form is `SEEN`, or `SEEN BY WAIT start|running`, in milliseconds. */
+/** The stored form is `SEEN`, or `SEEN BY NET WAIT start|running`, in milliseconds. */
 export function formatMark({ seenMs, jump }: DateMark): string {
   if (jump === undefined) return String(seenMs);
-  return `${seenMs} ${jump.by_ms} ${jump.wait_ms} ${jump.at_start ? 'start' : 'running'}`;
+  return `${seenMs} ${jump.by_ms} ${jump.net_ms} ${jump.wait_ms} ${jump.at_start ? 'start' : 'running'}`;
 }
 
 /** @returns undefined if the text is not a mark */
 export function parseMark(text: string): DateMark | undefined {
-  const [, seen, by, wait, when] = /^(\d{1,15})(?: (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
+  const [, seen, by, net, wait, when] = /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
   if (seen === undefined) return undefined;
   if (by === undefined) return { seenMs: Number(seen) };
-  const jump = { by_ms: Number(by), at_start: when === 'start', wait_ms: Number(wait) };
+  const jump = { by_ms: Number(by), net_ms: Number(net), at_start: when === 'start', wait_ms: Number(wait) };
   return { seenMs: Number(seen), jump };
 }

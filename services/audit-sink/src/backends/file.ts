@@ -13,6 +13,7 @@ import { createPersister } from '../file/write-in-turn.ts';
 import type { Writer } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { Backend } from './backend.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type FileBackendOptions = BatchTakerOptions & {
   path: string;
@@ -56,7 +57,7 @@ function watchLock(lock: FileLock): Hold {
 /** Writes every record to the log file exactly once, in stream order. Only one replica writes at a time. */
 export function createFileBackend(
   options: FileBackendOptions,
-  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void },
+  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void; dateGuard?: DateGuard | undefined },
 ): LogBackend {
   const { bus, telemetry, wakePruning } = deps;
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
@@ -75,6 +76,7 @@ export function createFileBackend(
     inTurn: persister.inTurn,
     isLocked: () => lead?.isHeld() === true,
     wakePruning,
+    dateGuard: deps.dateGuard,
   });
   const takeBatch = createBatchTaker(options, {
     bus,

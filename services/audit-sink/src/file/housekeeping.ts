@@ -8,6 +8,8 @@ import { removalEntry } from './open-log.ts';
 import { cacheLatestTimes, type KeepOptions, pruneRotated, type Removal, removeDrafts } from './prune.ts';
 import type { Persister } from './write-in-turn.ts';
 import type { Writer } from './writer.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
@@ -23,9 +25,10 @@ export type Housekeeping = {
    * Compresses and removes rotated files, and caches the latest times of those that remain.
    * @throws file system errors
    */
-  prune(signal: AbortSignal): Promise<void>;
+  prune(signal: AbortSignal): Promise<NextRound>;
 };
 
+const DOUBTED_DATE_PAUSE_MS = 3_600_000;
 const ANCHOR_BUDGET_MS = 3000;
 
 export function createHousekeeping(options: {
@@ -43,6 +46,8 @@ export function createHousekeeping(options: {
   isLocked(): boolean;
   /** Wakes the job that calls `prune`. */
   wakePruning(): void;
+  /** Without one, files are removed only by count. */
+  dateGuard: DateGuard | undefined;
 }): Housekeeping {
   const { bus, names, keep, telemetry, logName, format, inTurn } = options;
   let writer: Pick<Writer, 'point' | 'append'> | undefined;
@@ -86,8 +91,10 @@ export function createHousekeeping(options: {
         mayHaveDrafts = false;
         await removeDrafts(names).catch(telemetry.pruneFailed);
       }
-      telemetry.removed(await pruneRotated(names, keep, Date.now(), signal, record));
+      const nowMs = options.dateGuard?.trustedNowMs();
+      telemetry.removed(await pruneRotated(names, keep, nowMs, signal, record));
       await cacheLatestTimes(names, signal);
+      return nowMs === undefined ? { pauseMs: DOUBTED_DATE_PAUSE_MS } : undefined;
     },
   };
 }

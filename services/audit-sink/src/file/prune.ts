@@ -26,18 +26,19 @@ export type Removal = { from: number; to: number; keptFrom: string };
 /**
  * Applies the retention settings to rotated files, like lumberjack: removes the oldest and compresses the rest. A
  * journal is kept or removed along with its log.
+ * @param nowMs undefined while the date is in doubt, so that only the number of files counts
  * @param record notes in the log that the sink itself is removing the files
  * @returns the logs that were removed
  */
 export async function pruneRotated(
   names: FileNames,
   keep: KeepOptions,
-  nowMs: number,
+  nowMs: number | undefined,
   signal: AbortSignal,
   record: (removal: Removal) => Promise<void>,
 ): Promise<string[]> {
   const rotated = await names.list();
-  const expired = new Set(rotated.filter((one) => isExpired(one, keep, nowMs)));
+  const expired = new Set(rotated.filter((one) => nowMs !== undefined && isExpired(one, keep, nowMs)));
   if (keep.maxBackups > 0) {
     for (const one of rotated.slice(0, Math.max(0, rotated.length - keep.maxBackups))) expired.add(one);
   }

@@ -12,6 +12,7 @@ const root = toRootKey(createSecretKey(randomBytes(32)));
 const record: RecordOwnAct = (_act, _version, work) => work();
 const silent = {
   record,
+  dateGuard: { trustedNowMs: Date.now },
   onRotated() {},
   onRefreshed() {},
   onErased() {},
@@ -88,7 +89,7 @@ async function scheduleIdentityKey(dir: string) {
   const keyring = await openKeyring({ state, name: 'identity', root, prepublishMs: MINUTE_MS, nowMs });
   const statesAfter = async (ms: number) => {
     clock.ms += ms;
-    await maintainKey({ ...silent, keyring, maxAgeMs: MONTH_MS, isPublic: true });
+    await maintainKey({ ...silent, keyring, maxAgeMs: MONTH_MS, isPublic: true, dateGuard: { trustedNowMs: nowMs } });
     return keyring.versions().map((one) => one.state);
   };
   return { keyring, statesAfter };
@@ -115,4 +116,28 @@ test('an overdue signing key is rotated once, and a manual rotation overtakes it
   await keyring.setMinVersion(3);
   assert.deepEqual(await statesAfter(2 * HOUR_MS), ['retired', 'retired', 'active']);
   assert.equal(keyring.find('identity-v2'), undefined);
+});
+
+test('a key that was created under a later date encrypts, and gets a schedule', async () => {
+  await using dir = await tempDir('rotation');
+  const { keyring, statesAfter } = await scheduleIdentityKey(dir.path);
+  assert.deepEqual(await statesAfter(-12 * MONTH_MS), ['retired', 'active']);
+  assert.equal(keyring.active().kid, 'identity-v2');
+  assert.equal((await statesAfter(0)).length, 2);
+  assert.equal((await statesAfter(MONTH_MS + HOUR_MS)).length, 3);
+});
+
+test('a wrong date neither erases a version nor brings a barred one back', async () => {
+  await using dir = await tempDir('rotation');
+  let nowMs = MONTH_MS;
+  const keyring = await openKeyring({ state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0, nowMs: () => nowMs });
+  nowMs = 3 * MONTH_MS;
+  await keyring.rotate();
+  await keyring.setMinVersion(2);
+  await keyring.destroy(1, HOUR_MS);
+  nowMs = 12 * MONTH_MS;
+  await maintainKey({ ...silent, keyring, maxAgeMs: undefined, dateGuard: { trustedNowMs: () => undefined } });
+  nowMs = 2 * MONTH_MS;
+  assert.equal(keyring.active().kid, 'pillars-v2');
+  assert.equal((await keyring.undestroy(1)).state, 'retired');
 });

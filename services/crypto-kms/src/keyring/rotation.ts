@@ -1,8 +1,9 @@
 import type { Auditor } from '@colonnade/audit';
-import { toColonnadeError } from '@colonnade/contracts';
+import { isFromFuture, toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { MAX_NOTICE_MS, versionRef } from '@colonnade/keyring';
 import { auditedChange } from '../audit-trail.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
 export type RecordOwnAct = (
@@ -13,6 +14,7 @@ export type RecordOwnAct = (
 
 export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
+  dateGuard: DateGuard;
   /** The age at which the key is rotated. If undefined, it is only rotated manually. */
   maxAgeMs: number | undefined;
   /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
@@ -36,9 +38,10 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
   try {
     if (await keyring.refresh()) onRefreshed(keyring.versions());
     onUsed(keyring.versions());
-    const erased = await keyring.eraseDue((version, erase) => record('erase', version, erase));
+    const nowMs = options.dateGuard.trustedNowMs();
+    const erased = nowMs === undefined ? [] : await keyring.eraseDue((version, erase) => record('erase', version, erase));
     for (const version of erased) onErased(version);
-    const ageMs = keyring.ageMs();
+    const ageMs = nowMs !== undefined && isMisdated(keyring.versions(), nowMs) ? Infinity : keyring.ageMs();
     if (maxAgeMs === undefined || ageMs === undefined) return;
     // Rotate early, so that the notice doesn't extend the life of the active version.
     const noticeMs = options.isPublic ? Math.min(MAX_NOTICE_MS, Math.floor(maxAgeMs / 2)) : 0;
@@ -49,6 +52,11 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     // A conflict means that another replica got there first. The next round loads its version.
     if (error.code !== 'conflict') throw error;
   }
+}
+
+/** A key that was created under a later date has no age, so only a rotation can start its schedule. */
+function isMisdated(versions: readonly KeyVersion[], nowMs: number): boolean {
+  return versions.every((one) => isFromFuture(one.created_at_ms, nowMs));
 }
 
 /** Audits the service's own actions on a key just like an admin's: once before the action and once after. */

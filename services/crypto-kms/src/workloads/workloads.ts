@@ -17,6 +17,7 @@ import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
 import { createSigningKeys, type SigningKey } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 type WorkloadState = {
   keyring: Keyring | undefined;
@@ -34,13 +35,14 @@ export async function openWorkloadState(
   config: KmsConfig,
   { root, oldRoot }: ConfiguredRoots,
   state: State,
+  dateGuard: DateGuard,
 ): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
       ? undefined
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  const enrolments = await openEnrolments(state, Date.now);
+  const enrolments = await openEnrolments(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
   return { keyring, rsaKeys, enrolments, hostKeys: openHostKeys(state, enrolments) };
 }

@@ -65,7 +65,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const deps = { bus: { request }, store: generations, runner, telemetry };
   await generate(pending, ID, config, { ...deps, stop: { taking: stop.signal, hooks: stop.signal } });
   const before = viewGenerationDetail({ id: ID }, generations).refresh;
-  await sendRefreshes({ config, ...deps }, stop.signal);
+  await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
   const after = () => viewGenerationDetail({ id: ID }, generations).refresh;
   if (before === 'waiting') assert.equal(after(), 'notified');
   const [run] = viewRuns({ limit: 1, event: FOLDER }, store).runs;

@@ -1,4 +1,4 @@
-import type { TraceContext } from '@colonnade/contracts';
+import { isFromFuture, type TraceContext } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
@@ -7,6 +7,7 @@ import { checkFolders } from './check-folders.ts';
 import { findTotals } from './compile.ts';
 import { type GenerationDeps, generate } from './generate.ts';
 import { pauseAfterFailure, RETRY_MS } from './retry-delays.ts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 /**
  * Decides when generations run. Changes in quick succession share a generation, and changes made during one go into the
@@ -33,7 +34,7 @@ type Retry = { why: string; failures: number; earliestMs: number; latestMs: numb
 
 export function createScheduler(
   config: HookRunnerConfig,
-  parts: Omit<GenerationDeps, 'stop'>,
+  parts: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<DateWatch, 'isSetBack'> },
   nowMs: () => number = () => performance.now(),
 ): Scheduler {
   const { store, telemetry } = parts;
@@ -59,6 +60,11 @@ export function createScheduler(
     if (lastId === undefined) {
       await checkFolders(config, store, telemetry, stop.taking);
       lastId = store.history(1)[0]?.id ?? '';
+    }
+    if (isFromFuture(Date.parse(lastId)) && !parts.dateGuard?.isSetBack()) {
+      // Return to today's date at once, because released clients wait for an ID that is higher than the last.
+      store.touch([{ kind: 'all', cause: 'a corrected date' }]);
+      lastId = '';
     }
     const waitMs = retry === undefined ? 0 : (changes > 0 ? retry.earliestMs : retry.latestMs) - nowMs();
     if (waitMs > 0) return { pauseMs: waitMs };

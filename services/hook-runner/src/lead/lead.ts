@@ -24,6 +24,7 @@ import { type HeldLease, LAST_GRACE_MS } from './lease.ts';
 import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { standBy } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 /**
  * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
@@ -43,6 +44,7 @@ export type LeadParts = {
   bus: Bus;
   telemetry: Telemetry;
   fitness: Pick<Fitness, 'standsDown' | 'nextChange'>;
+  dateGuard: DateWatch;
   readStandbyVitals(): Promise<OwnVitals>;
   /** Reports whether this runner leads or could take over now. */
   noteCanLead(canLead: boolean): void;
@@ -70,7 +72,7 @@ export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
-  using lead = openLead(path.join(config.stateDir, 'hooks.sqlite'), lock, () => lease?.isHeld() !== false);
+  using lead = openLead(path.join(config.stateDir, 'hooks.sqlite'), lock, parts.dateGuard, () => lease?.isHeld() !== false);
   const { store } = lead;
   if (config.historyCopy) store.lineage.noteOpened();
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
@@ -128,10 +130,12 @@ function nameLock(file: string): string {
 function openLead(
   file: string,
   lock: FileLock,
+  dateGuard: DateWatch,
   isLeased: () => boolean,
 ): Disposable & Lead & Pick<Hold, 'giveUp'> {
   let hold: Hold | undefined;
   const store = openRunStore(file, {
+    dateGuard,
     isHeld: () => hold?.isHeld() === true,
     onLost: () => hold?.giveUp(),
   });

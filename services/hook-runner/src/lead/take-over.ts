@@ -10,6 +10,7 @@ import { nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type Copy, serverLags, startCopy, trackChanges } from './copy.ts';
 import type { Claim } from './stand-by.ts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 const FOLDERS_AT_ONCE = 8;
 
@@ -17,6 +18,7 @@ type Parts = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'refreshKeepMs'>;
   bus: Bus;
   store: RunStore;
+  dateGuard: DateWatch;
   telemetry: Telemetry;
 };
 
@@ -72,8 +74,8 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
 }
 
 /** Rebuilds the refresh queue, whose files were on the previous leader's host. */
-async function requeueRefreshes({ config, store }: Parts): Promise<void> {
-  const since = new Date(Date.now() - config.refreshKeepMs).toISOString();
+async function requeueRefreshes({ config, store, dateGuard }: Parts): Promise<void> {
+  const since = new Date(dateGuard.earliestNowMs() - config.refreshKeepMs).toISOString();
   for (const { id, updated } of store.generations.unrefreshed(since))
     await queueRefresh(config.stateDir, id, updated);
 }

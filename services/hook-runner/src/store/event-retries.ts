@@ -1,5 +1,6 @@
 import { ColonnadeError, LIMITS, type TraceContext } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
+import { IS_DUE } from './touches.ts';
 
 export type FailedEvent = {
   run: string;
@@ -79,15 +80,15 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
       db
         .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
           `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
-           WHERE due_ms <= ?1 ORDER BY due_ms, rowid LIMIT ?2`,
+           WHERE ${IS_DUE} AND due_ms < ${NEVER} ORDER BY due_ms, rowid LIMIT ?2`,
           ...[nowMs(), limit],
         )
         .map(({ trace, ...event }) => ({ ...event, trace: trace === null ? undefined : JSON.parse(trace) })),
     postpone: (run, tries, inMs) =>
       write(() =>
         db.run(
-          'UPDATE retries SET tries = ?, due_ms = ? WHERE run = ?',
-          ...[tries, Math.ceil(nowMs() + inMs), run],
+          'UPDATE retries SET tries = ?, due_ms = ?, since_ms = min(since_ms, ?) WHERE run = ?',
+          ...[tries, Math.ceil(nowMs() + inMs), nowMs(), run],
         ),
       ),
     noteAsked: (run) =>

@@ -12,6 +12,7 @@ import {
   type Touch,
   touchOf,
 } from './touches.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type GenerationRecord = {
   /** The start time in ISO 8601, unique for each generation. */
@@ -103,7 +104,7 @@ export type GenerationStore = {
   noteRefresh(generation: string, outcome: 'notified' | 'dropped', minions: readonly string[]): void;
   /** Whether the list that was sent or dropped had exactly the updated minions. A customized hook may queue fewer. */
   isFullyQueued(record: GenerationRecord): boolean;
-  /** Returns generations newest first, optionally only those older than `before`. */
+  /** Returns generations last to first, whatever their dates, optionally only those that ran before `before`. */
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
   /** Returns the generations after `since` whose minions are still waiting for a refresh. */
@@ -123,6 +124,7 @@ export function createGenerationStore(
   write: Write,
   nowMs: () => number,
   shared: SharedPolicies,
+  dateGuard: DateGuard,
 ): GenerationStore {
   const touches = createTouches(db, nowMs);
   return {
@@ -136,7 +138,10 @@ export function createGenerationStore(
     causesOf: touches.causesOf,
     notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
     ...policiesOf(db, write, shared),
-    lost: (minions, forMs) => noteLost(db, write, minions, nowMs(), forMs),
+    lost(minions, forMs) {
+      const atMs = dateGuard.trustedNowMs();
+      return atMs === undefined ? [] : noteLost(db, write, minions, atMs, forMs);
+    },
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
@@ -193,7 +198,8 @@ function recordsOf(
           // A record can be almost 1 MiB in a large estate, so avoid loading hundreds of them in full.
           `SELECT id, record ->> '$.endedAt' AS endedAt, record ->> '$.status' AS status, record ->> '$.reason' AS reason,
              json_array_length(record, '$.updated') AS updatedCount, json_array_length(record, '$.failed') AS failedCount
-           FROM generations WHERE id < ? ORDER BY id DESC LIMIT ?`,
+           FROM generations WHERE coalesce(rowid < (SELECT rowid FROM generations WHERE id = ?1), id < ?1)
+           ORDER BY rowid DESC LIMIT ?2`,
           ...[before, limit],
         )
         .map(({ reason, ...row }) => ({ ...row, reason: reason ?? undefined })),

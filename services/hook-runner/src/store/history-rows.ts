@@ -150,7 +150,7 @@ const OLDEST = `
     FROM runs WHERE ended_ms IS NOT NULL ORDER BY begun_ms LIMIT 100)
   UNION ALL
   SELECT * FROM (SELECT 'generations', rowid, unixepoch(id) * 1000, length(record)
-    FROM generations WHERE id < (SELECT max(id) FROM generations) ORDER BY id LIMIT 100)
+    FROM generations WHERE rowid < (SELECT max(rowid) FROM generations) ORDER BY id LIMIT 100)
   ORDER BY ms LIMIT 100`;
 
 /**

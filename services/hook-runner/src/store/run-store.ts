@@ -13,6 +13,7 @@ import { createGenerationStore, type GenerationStore } from './generation-store.
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
 import { createLineage, type Lineage } from './lineage.ts';
 import { type CopyLink, createSharedPolicies } from './shared-policies.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
 
@@ -93,6 +94,7 @@ type ResultRow = { hook: string; result: string | null };
 
 export type RunStoreOptions = {
   nowMs?: () => number;
+  dateGuard?: DateGuard;
   /** Checks the file system to see whether this process is still the leader. Called before each write. */
   isHeld?: () => boolean;
   /** Called whenever a write is rejected because another runner is the leader. */
@@ -105,6 +107,7 @@ export type RunStoreOptions = {
  */
 export function openRunStore(file: string, options: RunStoreOptions = {}): RunStore {
   const { nowMs = Date.now, isHeld = () => true, onLost = () => {} } = options;
+  const { dateGuard = { trustedNowMs: nowMs } } = options;
   const db = openDatabase(file);
   const fence = db.transaction(
     () => db.get<{ fence: number }>('UPDATE leader SET fence = fence + 1 RETURNING fence')?.fence,
@@ -169,7 +172,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     notRun: JSON.parse(row.not_run) as string[],
   });
   return {
-    generations: createGenerationStore(db, write, nowMs, shared),
+    generations: createGenerationStore(db, write, nowMs, shared, dateGuard),
     retries: createEventRetries(db, write, nowMs),
     rows: createHistoryRows(db, write),
     lineage: createLineage(db, write, fence ?? 0),

@@ -40,7 +40,7 @@ type Row = { id: number; touched: string; rewrite: number; tries: number; gone: 
  * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
  */
 const LONGEST_WAIT_MS = 3_600_000;
-const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
+export const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
 const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
   WHERE id <= ?2 AND ${IS_DUE} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
 

@@ -153,13 +153,16 @@ test('closes only the proposals that have expired', async () => {
     },
   );
   const written: unknown[] = [];
-  await closeExpired({
+  const parts: Parameters<typeof closeExpired>[0] = {
     store: { listProposals: async () => ({ rows, next: undefined }) },
     async write({ mutations: [one] }) {
       if (one?.kind === 'proposal.put') written.push([one.record.id, one.record.state, one.expect]);
       return { replayed: false, clock: { incarnation: '', tick: 8 }, atMs: 0 };
     },
-  });
+  };
+  await closeExpired(parts, { trustedNowMs: () => undefined });
+  assert.equal(written.length, 0);
+  await closeExpired(parts, { trustedNowMs: Date.now });
   assert.deepEqual(written, [['old', 'closed', 7]]);
 });
 

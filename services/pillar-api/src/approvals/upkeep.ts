@@ -5,6 +5,7 @@ import { type Closing, readOpenProposals, readProposal } from '../estate/stored-
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { Events } from '../telemetry.ts';
 import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 type Parts = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 
@@ -27,9 +28,11 @@ export async function close(
  * Closes expired proposals, which drops their values.
  * @throws ColonnadeError if the store fails
  */
-export async function closeExpired(parts: Parts): Promise<void> {
+export async function closeExpired(parts: Parts, dateGuard: DateGuard): Promise<void> {
+  const nowMs = dateGuard.trustedNowMs();
+  if (nowMs === undefined) return;
   for (const proposal of await readOpenProposals(parts.store))
-    if (proposal.expiresAtMs <= Date.now()) await close(parts, proposal, SELF, 'it expired');
+    if (proposal.expiresAtMs <= nowMs) await close(parts, proposal, SELF, 'it expired');
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
+import { isFromFuture } from '@colonnade/contracts';
 
 /** Record a token's use at most this often, so that not every read causes a write. */
 const EVERY_MS = 60_000;
@@ -12,7 +13,8 @@ export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
     token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'> & { expiresAtMs?: number | undefined },
     nowMs: number,
   ): void => {
-    const lastMs = Math.max(token.lastUsedAtMs ?? 0, triedAtMs.get(token.id) ?? 0);
+    const times = [token.lastUsedAtMs ?? 0, triedAtMs.get(token.id) ?? 0];
+    const lastMs = Math.max(0, ...times.filter((ms) => !isFromFuture(ms, nowMs)));
     const { expiresAtMs = 0 } = token;
     const isFirstSinceExpiry = lastMs < expiresAtMs && expiresAtMs <= nowMs;
     if (nowMs - lastMs < EVERY_MS && !isFirstSinceExpiry) return;

@@ -4,6 +4,7 @@ import type { EstateStore, Retention } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
 import { holdLease, type LeaseTerms } from '@colonnade/service-kit/jobs';
 import type { Events } from '../telemetry.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type RetentionSettings = {
   /** How many recent versions of each pillar to keep, or undefined to keep all. */
@@ -44,6 +45,7 @@ const DAY_MS = 86_400_000;
 type Deps = {
   store: Pick<EstateStore, 'trimHistory'>;
   auditor: Auditor;
+  dateGuard: DateGuard;
   events: Pick<Events, 'historyTrimmed'>;
   lease: LeaseTerms;
   /** Removes the proposals that ended before a time. */
@@ -58,7 +60,7 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
     const deadline = performance.now() + budgetMs;
     let removed = 0;
     for (; !signal.aborted; await pause(PAUSE_MS, signal)) {
-      const batch = await deps.store.trimHistory(retentionOf(settings), { after });
+      const batch = await deps.store.trimHistory(retentionOf(settings, deps.dateGuard), { after });
       removed += batch.removed;
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
@@ -71,7 +73,7 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
     isRunning = true;
     try {
       const done = await trim(budgetMs, signal);
-      const { beforeMs } = retentionOf(settings);
+      const { beforeMs } = retentionOf(settings, deps.dateGuard);
       if (done.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
       deps.events.historyTrimmed(done);
       const annotations = { 'colonnade/removed': String(done.removed) };
@@ -97,8 +99,10 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
   };
 }
 
-function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings): Retention {
-  return { keep, beforeMs: keepDays === undefined ? undefined : Date.now() - keepDays * DAY_MS };
+function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings, dateGuard: DateGuard): Retention {
+  // While the date is in doubt, no version counts as old.
+  const nowMs = dateGuard.trustedNowMs() ?? 0;
+  return { keep, beforeMs: keepDays === undefined ? undefined : Math.max(0, nowMs - keepDays * DAY_MS) };
 }
 
 function describe(by: string): Parameters<Auditor['begin']>[0] {

@@ -26,7 +26,9 @@ export function addEstate(base: Base) {
   base.health.addCheck('outbox', () => checkOutbox(store, config.outboxMaxAgeMs));
   const schemas = stack.use(createSchemas());
   const relay = createRelay({ store, bus, events, lease: leasesOf(jobStore, config).relay });
-  const taskStates = createTaskStates({ store, bus, onFault: events.taskStatesFailed });
+  // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.
+  const nowMs = base.dateGuard.earliestNowMs;
+  const taskStates = createTaskStates({ store, bus, nowMs, onFault: events.taskStatesFailed });
   const changes = createChanges(store);
   const references = createReferenceCache(store);
   const lifecycle = createLifecycle(store, bus, config.deletionHooks);
@@ -61,7 +63,7 @@ export function addEstate(base: Base) {
     },
   });
   const memberships = createMembershipRepair(estate, events.membershipsSettled);
-  const generator = createGenerator(store, { estate, kms, auditor });
+  const generator = createGenerator(store, { estate, kms, auditor }, base.dateGuard);
   const identities = createTaskIdentities({ store, kms, taskStates, events });
   const parts = { estate, schemas, references, lifecycle, changes, generator, identities };
   jobs.add(estateJobs({ ...base, ...parts, store: jobStore, relay, taskStates, memberships }));

@@ -17,6 +17,7 @@ export function addUpkeep(base: Base, { estate }: EstateFeature) {
     {
       store,
       auditor,
+      dateGuard: base.dateGuard,
       events,
       lease: leasesOf(store, config).retention,
       // Only log a failure, because MongoDB's role may predate the right to remove proposals.

@@ -5,9 +5,10 @@ import type { Round } from '@colonnade/service-kit/jobs';
 import { create, join, listEnvs, openEstate, place, recipe } from '../../test/narrow-estate.ts';
 import { createGenerator } from './generator.ts';
 import type { PassParts } from './pass.ts';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('after a write to a collection or minion, the generator looks only at the minions that have it', async (t) => {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   await using estate = await openEstate();
   await estate.write([
     listEnvs([], 'absent'),
@@ -18,7 +19,7 @@ test('after a write to a collection or minion, the generator looks only at the m
     create('idle', 'word', recipe()),
   ]);
   const snapshot = t.mock.method(estate.store, 'snapshot');
-  const generator = createGenerator(estate.store, {} as PassParts);
+  const generator = createGenerator(estate.store, {} as PassParts, { isSetBack: () => false });
   const lookedAtAfter = async (...mutations: Mutation[]) => {
     if (mutations.length > 0) await estate.write(mutations);
     generator.notice(mutations);

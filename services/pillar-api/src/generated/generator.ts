@@ -8,6 +8,8 @@ import { keyOf, type MinionKey, withAllBelow } from '../minions/reach.ts';
 import { findAllSlots, findSlotsOf } from './find.ts';
 import { type Pass, type PassParts, runPass } from './pass.ts';
 import { scheduledMs } from './slots.ts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import { createFutureSchedule, HARMLESS_LEAD_MS } from './future-values.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
 export type Generator = {
@@ -34,13 +36,22 @@ const REST_FACTOR = 4;
 const MOST_OVERDUE = 200;
 const EXAMPLE_CHARS = 600;
 
-export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
+/** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
+const readOrigin = (): number => Date.now() - performance.now();
+
+export function createGenerator(store: Estate['store'], parts: PassParts, date: Pick<DateWatch, 'isSetBack'>): Generator {
+  const futureDueMs = createFutureSchedule(date);
   /** Minions whose memberships have changed, as `master/id`. */
   const minions = new Set<string>();
   /** Pillars whose minions may need other values now. */
   const pids = new Set<string>();
+  /** The date at which the next value is due. */
   let nextMs = 0;
+  /** These two are on the monotonic clock. */
   let restUntilMs = 0;
+  let againAtMs = 0;
+  /** The highest `readOrigin()` since the last pass began. Values may be from the future once it has fallen. */
+  let originMs = readOrigin();
   let failedPasses = 0;
   let notices = 0;
   let last: Pass | undefined;
@@ -49,11 +60,17 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     notices += 1;
     nextMs = Math.min(nextMs, atMs);
   };
-  const isPassDue = () => Date.now() >= Math.max(nextMs, restUntilMs);
+  const isPassDue = (): boolean => {
+    originMs = Math.max(originMs, readOrigin());
+    if (performance.now() < restUntilMs) return false;
+    return Date.now() >= nextMs || performance.now() >= againAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS;
+  };
   const startOver = (): void => {
     minions.clear();
     pids.clear();
-    nextMs = Date.now() + PERIOD_MS;
+    nextMs = Infinity;
+    againAtMs = performance.now() + PERIOD_MS;
+    originMs = readOrigin();
   };
 
   const askFor = (mutation: Mutation): void => {
@@ -90,12 +107,13 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
   const passOverAll = async (round: Round): Promise<void> => {
     startOver();
     const startedMs = performance.now();
-    last = await runPass(findAllSlots(store), parts, round);
+    last = await runPass(findAllSlots(store), parts, round, futureDueMs);
     lastAtMs = performance.now();
-    restUntilMs = Date.now() + REST_FACTOR * (performance.now() - startedMs - last.makingMs);
+    // The limit matters if the process was frozen during the pass.
+    restUntilMs = lastAtMs + Math.min(REST_FACTOR * (lastAtMs - startedMs - last.makingMs), PERIOD_MS);
     failedPasses = last.isUnfinished ? failedPasses + 1 : 0;
     askAt(last.nextMs);
-    if (last.isUnfinished) askAt(Date.now() + backoffMs(failedPasses, RETRY));
+    if (last.isUnfinished) againAtMs = Math.min(againAtMs, lastAtMs + backoffMs(failedPasses, RETRY));
   };
   const passOverMinions = async (round: Round): Promise<void> => {
     const [changed, written] = [new Set(minions), [...pids]];
@@ -106,7 +124,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
       if (keys === undefined) askAt(0);
       for (const key of keys ?? []) changed.add(key);
     }
-    const pass = await runPass(findSlotsOf(store, Array.from(changed, splitMinionKey)), parts, round);
+    const pass = await runPass(findSlotsOf(store, Array.from(changed, splitMinionKey)), parts, round, futureDueMs);
     // Only a full pass reports to the health check, so request one after a failure.
     askAt(pass.isUnfinished ? 0 : pass.nextMs);
   };

@@ -4,6 +4,7 @@ import type { Round } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../kms/kms.ts';
 import { type Failures, generateAudited, isRaced, type MakeParts } from './make.ts';
 import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
+import type { FutureSchedule } from './future-values.ts';
 
 export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
 
@@ -38,7 +39,7 @@ const LIST_BUDGET_MS = 5000;
  * start over.
  * @throws ColonnadeError `unavailable` if the store cannot be read | `conflict` if the lease is lost
  */
-export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, round: Round): Promise<Pass> {
+export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, round: Round, futureDueMs: FutureSchedule): Promise<Pass> {
   const pass: Pass = {
     hasRecipes: false,
     nextMs: Infinity,
@@ -77,7 +78,7 @@ export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, r
     pass.hasRecipes = true;
     const due: Slot[] = [];
     for (const slot of slots) {
-      const atMs = dueAtMs(slot, await bundleOf(slot));
+      const atMs = Math.min(dueAtMs(slot, await bundleOf(slot)), futureDueMs(slot));
       if (atMs <= Date.now()) due.push(slot);
       else pass.nextMs = Math.min(pass.nextMs, atMs);
     }

@@ -1,6 +1,7 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { watchReferences } from './broken-references.ts';
+import { dateJumps } from './date-jumps.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
 import { expiredTokens } from './expired-tokens.ts';
 import { fillingSubscribers } from './filling-subscribers.ts';
@@ -35,6 +36,7 @@ const trackReferences = ({ store, references }: Sources) => watchReferences(stor
 /** Every health check. Problems of the same urgency are reported in this order. */
 export const CHECKS: readonly Check<Seen>[] = [
   ...PROCESS_CHECKS,
+  dateJumps,
   { name: 'service', part: 'redis', run: ({ vitals, pinged }) => judgeBridge(vitals, pinged) },
   { name: 'service', part: 'pillar-merger', run: ({ vitals }) => judgeSaltBox(vitals) },
   { name: 'salt_box', part: 'pillar-merger', run: ({ vitals }) => judgeSaltBoxListeners(vitals) },

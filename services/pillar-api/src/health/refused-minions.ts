@@ -23,7 +23,7 @@ export const refusedMinions: Check<Seen> = {
 
 async function judgeMaster({ store, config }: Seen, incarnation: string, master: string): Promise<Finding[]> {
   const recent = (await store.getRefusedMinions(incarnation, master)).filter(
-    ({ atMs }) => Date.now() - atMs < pastMs,
+    ({ atMs }) => Math.abs(Date.now() - atMs) < pastMs,
   );
   const registered = await Promise.all(recent.map(({ id }) => store.getMinion(master, id)));
   const refused = recent.filter((_, index) => registered[index] === undefined);

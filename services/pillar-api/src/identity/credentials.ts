@@ -33,6 +33,7 @@ export async function revokeExpired(
   kms: Kms,
   { principal, call }: { principal: Principal; call: Call },
   ids: readonly string[],
+  nowMs: number,
 ): Promise<string[]> {
   const revoke = async ({ id }: Credential) => {
     try {
@@ -44,7 +45,7 @@ export async function revokeExpired(
       throw thrown;
     }
   };
-  const expired = (await readCredentials(store, ids)).filter(hasExpired);
+  const expired = (await readCredentials(store, ids)).filter(({ expiresAtMs = nowMs }) => expiresAtMs < nowMs);
   return (await Promise.all(expired.map(revoke))).flat();
 }
 
@@ -57,7 +58,7 @@ export async function noteCredential(
   const { id, usedAtMs = 0 } = credential;
   try {
     const [known] = await readCredentials(store, [id]);
-    if (known?.usedAtMs !== undefined && usedAtMs - known.usedAtMs < USE_EVERY_MS) return;
+    if (known?.usedAtMs !== undefined && Math.abs(usedAtMs - known.usedAtMs) < USE_EVERY_MS) return;
     await noteMinions(store, { credentials: [credential] });
   } catch (thrown) {
     events.jobFailed('noteCredential', thrown);

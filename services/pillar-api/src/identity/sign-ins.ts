@@ -7,6 +7,7 @@ import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from 
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type SignInParts = { estate: Estate; kms: Kms };
 type NewSignIn = { token: string; record: TokenDraft };
@@ -140,8 +141,10 @@ export async function forgetSignIns(
 /** @throws ColonnadeError if the store fails */
 export async function sweepSignIns(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
+  dateGuard: DateGuard,
 ): Promise<'more' | undefined> {
-  const atMs = Date.now();
+  const atMs = dateGuard.trustedNowMs();
+  if (atMs === undefined) return undefined;
   const mutations = deletionsOfExpired((await store.listTokens()).filter(isSignIn), atMs);
   if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });

@@ -24,7 +24,7 @@ import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
-export function masterRoutes({ estate, kms, config, events }: Parts): readonly Route[] {
+export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts): readonly Route[] {
   const noteIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
     noteCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
   const masters = recordsOf(estate, {
@@ -115,7 +115,7 @@ export function masterRoutes({ estate, kms, config, events }: Parts): readonly R
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await makeRoom({ estate, kms }, input, master);
+      await makeRoom({ estate, kms, dateGuard }, input, master);
       const token = await issueToken(kms, principal, master.id, body?.token_lifetime_s, call);
       const written = addToken(estate, input.actor, master.id, token.jti);
       await revokeQuietly(kms, principal, token.jti, call, written);
@@ -137,7 +137,7 @@ export function masterRoutes({ estate, kms, config, events }: Parts): readonly R
     implement('POST /masters/:id/enrolments', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await makeRoom({ estate, kms }, input, master);
+      await makeRoom({ estate, kms, dateGuard }, input, master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
       // An unlisted token is useless, so no cleanup is needed if this write fails.
@@ -196,12 +196,12 @@ function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) {
  * @throws ColonnadeError `conflict` if there are none
  */
 async function makeRoom(
-  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
+  { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
   { principal, actor, call }: { principal: Principal; actor: Actor; call: Call },
   master: MasterRecord,
 ): Promise<void> {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
-  const expired = await revokeExpired(estate.store, kms, { principal, call }, master.tokenIds);
+  const expired = await revokeExpired(estate.store, kms, { principal, call }, master.tokenIds, dateGuard.earliestNowMs());
   if (expired.length === 0) return checkRoom(master);
   await changeTokens(estate, actor, master.id, (latest) =>
     latest.tokenIds.filter((id) => !expired.includes(id)),

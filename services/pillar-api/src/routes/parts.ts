@@ -20,11 +20,13 @@ import type { Room } from '../service-events/room.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 /** The dependencies of the routes. Each group of routes takes the ones it needs. */
 export type Parts = SignInSetup & {
   estate: Estate;
   kms: Kms;
+  dateGuard: DateWatch;
   bus: Pick<
     Bus,
     | 'request'

@@ -14,7 +14,7 @@ import type { Parts } from './parts.ts';
 import { viewRevocation, viewToken } from './views.ts';
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
-export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: Parts): readonly Route[] {
+export function revocationRoutes({ estate, kms, oidc, signInSettings, config, dateGuard }: Parts): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body, call }) => {
       if (oidc === undefined && signInSettings === undefined) {
@@ -41,7 +41,7 @@ export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: 
           reason: `its author${person === undefined ? "'s token" : ''} was revoked`,
           isAffected: person?.owns ?? ((holder) => holder.jti === jti),
         },
-        [...records.map((one) => putOf(one, tokens)), ...deletionsOfExpired(others, nowMs)],
+        [...records.map((one) => putOf(one, tokens)), ...deletionsOfExpired(others, dateGuard.trustedNowMs() ?? 0)],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
       const api_tokens = person?.apiTokens.filter((one) => isLive(one, nowMs)).map(viewToken);

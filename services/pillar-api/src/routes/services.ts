@@ -79,14 +79,14 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
 }
 
 /** Routes for the hosts that may act as a service. */
-export function enrolmentRoutes({ estate, kms, events }: Parts): readonly Route[] {
+export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
   const enrol = async <V extends { id: string; expires_at?: string }>(
     input: Parameters<typeof services.find>[0] & { call: Call },
     make: (workload: Workload) => Promise<V>,
   ) => {
     const service = await services.find(input);
-    await makeRoom({ estate, kms }, input, service);
+    await makeRoom({ estate, kms, dateGuard }, input, service);
     const view = await make({ kind: 'service', service: service.id });
     // An unlisted enrolment is useless, so no cleanup is needed if this write fails.
     await changeEnrolments(estate, input.principal, service.id, (latest) => {
@@ -157,12 +157,12 @@ function changeEnrolments(
  * @throws ColonnadeError `conflict` if there are none
  */
 async function makeRoom(
-  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
+  { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
   caller: { principal: Principal; call: Call },
   service: ServiceRecord,
 ): Promise<void> {
   if (service.enrolmentIds.length < LIMITS.enrolmentsPerService) return;
-  const expired = await revokeExpired(estate.store, kms, caller, service.enrolmentIds);
+  const expired = await revokeExpired(estate.store, kms, caller, service.enrolmentIds, dateGuard.earliestNowMs());
   if (expired.length === 0) return checkRoom(service);
   await changeEnrolments(estate, caller.principal, service.id, (latest) =>
     latest.enrolmentIds.filter((id) => !expired.includes(id)),

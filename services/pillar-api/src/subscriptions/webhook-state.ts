@@ -1,4 +1,5 @@
 import type { Inbox } from '@colonnade/bus';
+import { isFromFuture, LIMITS } from '@colonnade/contracts';
 
 /**
  * A webhook's recent results. They are stored with the inbox, so that every pillar-api can show them and a pause
@@ -24,7 +25,7 @@ export function writeWebhookState(inbox: Inbox, state: WebhookState): Promise<vo
 }
 
 export function isPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
-  return pausedUntilMs > Date.now();
+  return pausedUntilMs > Date.now() && !isFromFuture(pausedUntilMs - LIMITS.webhookPauseMs);
 }
 
 /** Resumes delivery. The job that posts events notices within a second. */

@@ -69,7 +69,7 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     throw new ColonnadeError('misconfigured', 'the kubeconfig does not specify a cluster');
   let access: Access | undefined;
   const current = async (): Promise<Access> => {
-    if (access !== undefined && Date.now() - access.atMs < CREDENTIALS_MS) return access;
+    if (access !== undefined && performance.now() - access.atMs < CREDENTIALS_MS) return access;
     const options: https.RequestOptions = {};
     await config.applyToHTTPSOptions(options);
     const { ca, cert, key, servername, rejectUnauthorized } = options;
@@ -79,7 +79,7 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     if (access?.sign !== sign) access?.agent.destroy();
     const agent =
       access?.sign === sign ? access.agent : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
-    access = { options, agent, sign, atMs: Date.now() };
+    access = { options, agent, sign, atMs: performance.now() };
     return access;
   };
   const open = async (method: string, path: string, how: KubeRequest) =>

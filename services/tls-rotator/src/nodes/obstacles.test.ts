@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeInspection } from './look.ts';
 import { findObstacle } from './obstacles.ts';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('a node needs an operator only if it stays down', (t) => {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   const downSince = new Map<string, number>();
   const reasons = [false, false, false, true, false].map((ready) => {
     t.mock.timers.tick(200_000);

@@ -7,7 +7,7 @@ import type { RollResult } from './plan-node.ts';
 /**
  * Finds the first node that needs an operator. A node that is merely down may be rebooting, so it gets `graceMs` to
  * recover.
- * @param downSince when each node was first seen down, in epoch milliseconds. This function updates the map.
+ * @param downSince when each node was first seen down, on the monotonic clock. This function updates the map.
  */
 export function findObstacle(
   looks: readonly NodeInspection[],
@@ -20,11 +20,11 @@ export function findObstacle(
     const down =
       fault ?? whyDown(facts ?? { processes: [] }, look, plan && !plan.reload ? 'restart' : undefined);
     const isOurRestart = facts !== undefined && isUnfinished(facts);
-    const sinceMs = downSince.get(name) ?? Date.now();
+    const sinceMs = downSince.get(name) ?? performance.now();
     if (down === undefined || isOurRestart) downSince.delete(name);
     else downSince.set(name, sinceMs);
     if (obstacle !== undefined) return { ...obstacle, message: `${name}: ${obstacle.message}` };
-    if (!downSince.has(name) || Date.now() - sinceMs < graceMs) return [];
+    if (!downSince.has(name) || performance.now() - sinceMs < graceMs) return [];
     return { reason: 'NodeDown', message: `${name}: ${down}` };
   });
   return found[0];

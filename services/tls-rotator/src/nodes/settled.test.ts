@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doneResult, type RollJob } from './plan-node.ts';
 import { createSettledGuard } from './settled.ts';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('a pass between resyncs skips the nodes without delaying their next inspection', async (t) => {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   const roll = t.mock.fn(async () => doneResult([]));
   const unlessSettled = createSettledGuard(1000);
   const job = { ingress: { metadata: {} }, status: {} } as RollJob;

@@ -13,11 +13,11 @@ export function createSettledGuard(resyncMs: number): SettledGuard {
   let settled: { sign: string; untilMs: number } | undefined;
   return async (job, roll) => {
     const sign = signOf(job);
-    const againMs = settled?.sign === sign ? settled.untilMs - Date.now() : 0;
+    const againMs = settled?.sign === sign ? settled.untilMs - performance.now() : 0;
     // Return the remaining time, or every skipped pass would postpone the next inspection.
     if (againMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs };
     const result = await roll();
-    settled = result.state === 'done' ? { sign, untilMs: Date.now() + resyncMs } : undefined;
+    settled = result.state === 'done' ? { sign, untilMs: performance.now() + resyncMs } : undefined;
     return result;
   };
 }

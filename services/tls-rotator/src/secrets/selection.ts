@@ -94,7 +94,8 @@ const CALM_MS = 24 * 60 * 60_000;
 
 /** Whether we are currently leaving the target to the other writer. */
 export function isContested(contest: Contest, nowMs: number): boolean {
-  return nowMs < contest.backOffUntilMs;
+  // A longer wait than any back-off means that the date was set back.
+  return nowMs < contest.backOffUntilMs && contest.backOffUntilMs - nowMs <= MAX_BACK_OFF_MS;
 }
 
 /**
@@ -103,7 +104,7 @@ export function isContested(contest: Contest, nowMs: number): boolean {
 export function noteFight(contest: Contest, nowMs: number): Contest {
   const last = contest.fights.at(-1) ?? 0;
   const rounds = nowMs - Math.max(last, contest.backOffUntilMs) > CALM_MS ? 0 : contest.rounds;
-  const fights = [...contest.fights.filter((at) => nowMs - at < WINDOW_MS), nowMs];
+  const fights = [...contest.fights.filter((at) => Math.abs(nowMs - at) < WINDOW_MS), nowMs];
   if (fights.length < FIGHTS) return { fights, backOffUntilMs: 0, rounds };
   const pauseMs = backoffMs(rounds + 1, { firstMs: WINDOW_MS, maxMs: MAX_BACK_OFF_MS });
   return { fights: [], backOffUntilMs: nowMs + pauseMs, rounds: rounds + 1 };

@@ -180,7 +180,8 @@ function isSettled(
 
 function isTooEarly(failure: Attempt, wanted: string, seen: TargetView | undefined): boolean {
   const isSame = failure.wanted === wanted && failure.version === seen?.resourceVersion;
-  return isSame && Date.now() < failure.retryAtMs;
+  // A longer wait than any back-off means that the date was set back.
+  return isSame && Date.now() < failure.retryAtMs && failure.retryAtMs - Date.now() <= RETRY.maxMs;
 }
 
 /** @param memory the state from this process's earlier passes, which is not shared with other replicas */

@@ -38,7 +38,7 @@ export function createHostChecker(
     memory.served = served;
     memory.tries = isProven ? 0 : memory.tries + 1;
     memory.dueAtMs =
-      Date.now() +
+      performance.now() +
       (isProven ? everyMs : backoffMs(memory.tries, { firstMs: 1000, maxMs: everyMs, jitter: JITTER }));
     onResult(name);
   };
@@ -50,8 +50,8 @@ export function createHostChecker(
       if (memories.get(uid)?.sign !== sign) forget(uid);
       const memory = memories.get(uid) ?? { sign, dueAtMs: 0, tries: 0, stop: new AbortController() };
       memories.set(uid, memory);
-      if (memory.dueAtMs <= Date.now()) void run(name, check, memory);
-      return { served: memory.served, againMs: Math.min(memory.dueAtMs - Date.now(), everyMs) };
+      if (memory.dueAtMs <= performance.now()) void run(name, check, memory);
+      return { served: memory.served, againMs: Math.min(memory.dueAtMs - performance.now(), everyMs) };
     },
     [Symbol.dispose]() {
       for (const uid of memories.keys()) forget(uid);

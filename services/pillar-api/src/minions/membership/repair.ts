@@ -29,14 +29,14 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
     const isKnown = changed !== 'all' && !changed.includes('collections');
     const collections = (isKnown ? seen?.collections : undefined) ?? (await store.listCollections());
     const reruled = findReruled(seen?.collections ?? collections, collections);
-    const isDue = secondPass !== undefined && secondPass.dueAtMs <= Date.now();
+    const isDue = secondPass !== undefined && secondPass.dueAtMs <= performance.now();
     if (checksAll || reruled.size > 0 || isDue) {
       const written = checksAll ? undefined : await findWritten(store, secondPass?.since ?? seen?.clock);
       const keys = written && [
         ...new Set([...written, ...(await findUnsettled(store, collections, reruled))]),
       ];
       onRepaired(await settleAll(estate, 'pillar-api', keys));
-      if (reruled.size > 0) secondPass = { since: clock, dueAtMs: Date.now() + SECOND_PASS_MS };
+      if (reruled.size > 0) secondPass = { since: clock, dueAtMs: performance.now() + SECOND_PASS_MS };
       else if (isDue) secondPass = undefined;
     }
     seen = { clock, collections };

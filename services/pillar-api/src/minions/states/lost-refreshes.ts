@@ -1,5 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, hooksGeneration, startCall } from '@colonnade/contracts';
+import { ColonnadeError, hooksGeneration, isFromFuture, startCall } from '@colonnade/contracts';
 import { type EstateStore, findLacking, type MinionStateRow } from '@colonnade/estate-store';
 
 type Ask = { incarnation: string; master: string; after?: string | undefined; beforeMs: number };
@@ -45,7 +45,8 @@ export function watchRefreshes({
     const filter = { state: 'behind', master, id: { above: after } } as const;
     const page = await store.findMinionStates(incarnation, filter, PAGE_ROWS);
     // A generation's ID is the time at which it began.
-    const overdue = page.filter((row) => row.goneAtMs === undefined && Date.parse(lacking(row)) < beforeMs);
+    const isOld = (beganMs: number): boolean => beganMs < beforeMs || isFromFuture(beganMs);
+    const overdue = page.filter((row) => row.goneAtMs === undefined && isOld(Date.parse(lacking(row))));
     if (wasAsked.size > GENERATIONS_KEPT) wasAsked.clear();
     const unknown = [...new Set(overdue.map(lacking))].filter((id) => !wasAsked.has(id));
     await Promise.all(unknown.sort().slice(-LOOKUPS).map(lookUp));
