@@ -15,13 +15,14 @@ export function watchAnswers(connection: NatsConnection) {
   return {
     async watch<T>(subject: string, storing: Promise<T>): Promise<T> {
       const sentAtMs = Date.now();
+      const beganMs = performance.now();
       const sentIn = connection.info;
       try {
         const stored = await storing;
         if (silent.size > 0) silent.delete(streamOf(subject));
         return stored;
       } catch (thrown) {
-        if (isTimeout(thrown) && Date.now() - sentAtMs >= SILENT_MS)
+        if (isTimeout(thrown) && performance.now() - beganMs >= SILENT_MS)
           silent.set(streamOf(subject), { sentAtMs, session: `${sentIn?.server_id} ${sentIn?.client_id}` });
         throw thrown;
       }

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from './installation.ts';
 import { messageOf } from './text.ts';
+import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
 
 const LIMIT_MS = 180_000;
 const TELL_MS = 20_000;
@@ -16,22 +16,23 @@ export async function retry<T>(
   work: () => Promise<T>,
   tellMore = async () => '',
 ): Promise<T> {
-  const start = Date.now();
-  for (let told = start; ; await sleep(500, undefined, { signal })) {
-    try {
-      return await work();
-    } catch (thrown) {
-      if (thrown instanceof ColonnadeError && thrown.code === 'misconfigured') throw thrown;
-      if (Date.now() - start > LIMIT_MS)
-        throw new ColonnadeError(
-          'unavailable',
-          `gave up waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`,
-        );
-      if (Date.now() - told < TELL_MS) continue;
-      say(`waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`);
-      told = Date.now();
-    }
+  const explain = async (thrown: unknown) => `waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`;
+  let toldMs = performance.now();
+  const onFailure = async (thrown: unknown): Promise<void> => {
+    if (performance.now() - toldMs < TELL_MS) return;
+    say(await explain(thrown));
+    toldMs = performance.now();
+  };
+  try {
+    return await retryFor({ limitMs: LIMIT_MS, pause: 500, signal, isTransient, onFailure }, () => work());
+  } catch (thrown) {
+    if (!isTransient(thrown) || signal.aborted) throw thrown;
+    throw new ColonnadeError('unavailable', `gave up ${await explain(thrown)}`);
   }
+}
+
+function isTransient(thrown: unknown): boolean {
+  return !(thrown instanceof ColonnadeError && thrown.code === 'misconfigured');
 }
 
 /**
@@ -44,8 +45,11 @@ export async function tryFor(
   work: () => Promise<unknown>,
   everyMs = 500,
 ): Promise<string | undefined> {
-  for (const start = Date.now(); ; await sleep(everyMs, undefined, { signal })) {
-    const fault = await work().then(() => undefined, messageOf);
-    if (fault === undefined || Date.now() - start >= limitMs) return fault;
-  }
+  let fault: string | undefined;
+  // The last attempt begins after the limit, so that `work` gets all of that time.
+  await poll({ limitMs: limitMs + everyMs, pause: everyMs, signal }, async () => {
+    fault = await work().then(() => undefined, messageOf);
+    return fault === undefined;
+  });
+  return fault;
 }

@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Readiness } from '@colonnade/service-kit';
 import type { ServiceProcess } from './service-process.ts';
+import { poll } from '@colonnade/service-kit/retry';
 
 const PATIENCE_MS = 20_000;
 
@@ -10,15 +10,14 @@ const PATIENCE_MS = 20_000;
  * @returns why the checks still fail, or undefined if they pass
  */
 export async function findFailingChecks({ url }: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
-  const untilMs = performance.now() + PATIENCE_MS;
-  for (;;) {
-    const reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(PATIENCE_MS) })
+  let reasons: string[] = [];
+  const isReady = await poll({ limitMs: PATIENCE_MS, pause: 50 }, async () => {
+    reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(PATIENCE_MS) })
       .then(async (answer) =>
         ((await answer.json()) as Readiness).checks.flatMap(({ reason }) => reason ?? []),
       )
       .catch((error: Error) => [`it does not answer (${error.message})`]);
-    if (reasons.length === 0) return undefined;
-    if (performance.now() > untilMs) return reasons.join('; ');
-    await delay(50);
-  }
+    return reasons.length === 0;
+  });
+  return isReady ? undefined : reasons.join('; ');
 }

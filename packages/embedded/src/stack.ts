@@ -20,6 +20,7 @@ import {
 import { createProgressReporter } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
+import { retry } from '@colonnade/service-kit/retry';
 
 export type StackOptions = {
   /** The folder for the whole installation: secrets, store, streams and logs. */
@@ -285,16 +286,12 @@ async function provisionWithRetries(
   const tell = createProgressReporter((seconds) =>
     report(`nats-server is not ready after ${seconds} s: ${why}; its log: ${nats.logFile}`),
   );
-  for (;;) {
-    try {
-      return await provision(nats, secrets, options);
-    } catch (error) {
-      if (!(error instanceof ColonnadeError) || !error.retryable || hasEnded()) throw error;
-      why = error.message;
-      tell();
-      await delay(25);
-    }
-  }
+  const isTransient = (error: unknown): boolean => error instanceof ColonnadeError && error.retryable && !hasEnded();
+  const onFailure = ({ message }: Error): void => {
+    why = message;
+    tell();
+  };
+  await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () => provision(nats, secrets, options));
 }
 
 /** Creates the streams as `provisioner`, the only user allowed to do so. */

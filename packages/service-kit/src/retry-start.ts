@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
-import { backoffMs } from './backoff.ts';
 import type { Logger } from './telemetry.ts';
+import { retry } from './retry.ts';
 
 /** Long enough that a supervisor won't mistake the resulting restarts for a crash loop. */
 const RETRY_FOR_MS = 120_000;
@@ -17,18 +16,19 @@ export async function retryStart<T>(
   stop: Promise<string>,
   logger: Logger,
 ): Promise<T | undefined> {
-  const untilMs = performance.now() + RETRY_FOR_MS;
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  void stop.then(() => stopping.abort());
   let told: string | undefined;
-  for (let failures = 1; ; failures += 1) {
-    try {
-      return await start();
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError) || !thrown.retryable || performance.now() > untilMs)
-        throw thrown;
-      if (thrown.message !== told) logger.warn({ reason: thrown.message }, 'waiting to start');
-      told = thrown.message;
-    }
-    const pauseMs = backoffMs(failures, BACKOFF);
-    if (await Promise.race([stop, sleep(pauseMs, undefined, { ref: false })])) return undefined;
+  const onFailure = ({ message }: Error): void => {
+    if (message !== told) logger.warn({ reason: message }, 'waiting to start');
+    told = message;
+  };
+  const isTransient = (thrown: unknown): boolean => thrown instanceof ColonnadeError && thrown.retryable;
+  try {
+    return await retry({ limitMs: RETRY_FOR_MS, pause: BACKOFF, signal, isTransient, onFailure }, start);
+  } catch (thrown) {
+    if (signal.aborted && (thrown as Error).name === 'AbortError') return undefined;
+    throw thrown;
   }
 }

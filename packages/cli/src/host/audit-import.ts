@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   createMatcher,
   type FindOptions,
@@ -24,6 +23,7 @@ import { secondsIfGiven, TIME_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress, type Output } from '../terminal/output.ts';
 import { type LoggedEvent, readEventFiles, readFilter, requireJsonLines } from './audit-files.ts';
 import { LOG_OPTION, logPath, readQuery, skippedNote } from './audit-log.ts';
+import { poll } from '@colonnade/service-kit/retry';
 
 const LIST = { events: 200, bytes: 4 * 1024 * 1024 };
 const TRIES = 5;
@@ -217,15 +217,15 @@ function createSender({ note }: Import, poster: ReloadingPoster): SendList {
  * to a different audit-sink.
  */
 async function waitForLog(job: Import, startMs: number, waitMs: number): Promise<void> {
-  const endMs = Date.now() + waitMs;
-  while (job.missing.size > 0 && Date.now() < endMs) {
-    await sleep(500);
+  const isLogged = async (): Promise<boolean> => {
     job.signal.throwIfAborted();
     // A file can be rotated or compressed while we read it. The next pass finds it under its new name.
     await removeLoggedEvents(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
       if (thrown.code !== 'not_found' && thrown.code !== 'ENOENT') throw thrown;
     });
-  }
+    return job.missing.size === 0;
+  };
+  if (job.missing.size > 0 && waitMs > 0) await poll({ limitMs: waitMs, pause: 500 }, isLogged);
   if (job.missing.size > 0)
     job.note(
       `${job.missing.size} events have not reached ${job.log}: check "colonnade status", "colonnade audit dead" and --policy`,

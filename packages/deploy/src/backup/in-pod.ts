@@ -1,7 +1,6 @@
 // The program that runs inside the backup and restore pods, started by `kubernetes.ts`.
 import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
@@ -12,6 +11,7 @@ import { messageOf } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
 import { SILENCE_S } from './manifest.ts';
 import { loadStreams, saveStreams } from './streams.ts';
+import { poll } from '@colonnade/service-kit/retry';
 
 const open = () =>
   openInstallation(SITE_FILE, {
@@ -27,7 +27,9 @@ const open = () =>
  */
 async function guard(...scales: string[]): Promise<void> {
   appendFileSync(BEAT_FILE, '');
-  while (Date.now() - statSync(BEAT_FILE).mtimeMs < SILENCE_S * 1000) await sleep(1000);
+  const readBeat = (): number => statSync(BEAT_FILE).mtimeMs;
+  let beat = readBeat();
+  while (await poll({ limitMs: SILENCE_S * 1000, pause: 1000 }, () => readBeat() !== beat)) beat = readBeat();
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;
   const read = (name: string) => readFileSync(`${ACCOUNT_DIR}/${name}`, 'utf8').trim();
   for (const [workload, replicas] of scales.map((one) => one.split('='))) {

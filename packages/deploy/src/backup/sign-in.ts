@@ -1,6 +1,5 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { startService } from '@colonnade/embedded';
 import { publicKeyOf } from '@colonnade/identity';
 import { type Installation, isRetiring } from '../installation.ts';
@@ -8,8 +7,8 @@ import { signInWithRootKey } from '../key-sign-ins.ts';
 import { openRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
 import { callApi } from '../servers/http.ts';
-import { messageOf } from '../text.ts';
 import { ESTATE } from './manifest.ts';
+import { tryFor } from '../retry.ts';
 
 const LIMIT_MS = 60_000;
 /** pillar-api rate-limits requests that have no valid token. */
@@ -61,12 +60,10 @@ export async function proveSignIn(
     logFile: path.join(work, 'pillar-api.log'),
     env: { ...common, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(work, ESTATE) },
   });
-  for (const end = Date.now() + LIMIT_MS; ; await sleep(PAUSE_MS, undefined, { signal: site.signal })) {
-    try {
-      const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;
-      return void (await callApi({ ...site, apiToken: token }, `${api.url}/tokens`));
-    } catch (thrown) {
-      if (Date.now() > end) throw new Error(`pillar-api refuses a new admin token: ${messageOf(thrown)}`);
-    }
-  }
+  const useToken = async (): Promise<void> => {
+    const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;
+    await callApi({ ...site, apiToken: token }, `${api.url}/tokens`);
+  };
+  const fault = await tryFor(site, LIMIT_MS, useToken, PAUSE_MS);
+  if (fault !== undefined) throw new Error(`pillar-api refuses a new admin token: ${fault}`);
 }

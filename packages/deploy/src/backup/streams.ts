@@ -2,13 +2,13 @@
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
 import { ColonnadeError, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
+import { retry } from '@colonnade/service-kit/retry';
 
 const SILENCE_MS = 60_000;
 /** How long a subscription may take to propagate through a cluster. */
@@ -58,13 +58,8 @@ async function send(
   body: string | Uint8Array,
   timeout: number,
 ): Promise<Msg> {
-  for (const end = Date.now() + SPREAD_MS; ; await sleep(50)) {
-    try {
-      return await nats.request(subject, body, { timeout });
-    } catch (thrown) {
-      if (!isNoResponders(thrown) || Date.now() > end) throw thrown;
-    }
-  }
+  const terms = { limitMs: SPREAD_MS, pause: 50, isTransient: isNoResponders };
+  return await retry(terms, () => nats.request(subject, body, { timeout }));
 }
 
 async function ask(nats: NatsConnection, subject: string, body: string | Uint8Array, timeout = SILENCE_MS) {

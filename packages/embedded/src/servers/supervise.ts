@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Child, Exit } from './child.ts';
 import type { Report } from './tools.ts';
 import { untilStopped } from './until-stopped.ts';
+import { poll } from '@colonnade/service-kit/retry';
 
 /** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {
@@ -93,16 +93,17 @@ export async function waitReady<T>(
   probe: () => Promise<T | undefined>,
   { limitMs = Number.POSITIVE_INFINITY, report = () => {} }: WaitOptions = {},
 ): Promise<T> {
-  const deadline = performance.now() + limitMs;
   const tell = createProgressReporter((seconds) =>
     report(`${name} is still starting after ${seconds} s; its log: ${logFile}`),
   );
-  while (!child.exit && performance.now() < deadline) {
-    const result = await probe();
-    if (result !== undefined) return result;
-    tell();
-    await delay(20);
-  }
+  let result: T | undefined;
+  await poll({ limitMs, pause: 20 }, async () => {
+    if (child.exit) return true;
+    result = await probe();
+    if (result === undefined) tell();
+    return result !== undefined;
+  });
+  if (result !== undefined) return result;
   const fault = child.exit
     ? `ended with ${child.exit.signal ?? `exit code ${child.exit.code}`}`
     : `was not ready after ${limitMs / 1000} s`;

@@ -11,9 +11,10 @@ import {
   toMongoStoreError,
   undecided,
 } from './errors.ts';
-import { pauseBefore } from './retry.ts';
+import { until } from './retry.ts';
 import { type Group, runTransaction } from './transaction.ts';
 import { createWriterEntry } from './unblock.ts';
+import { retry } from '@colonnade/service-kit/retry';
 
 /** One write inside a transaction. It runs again whenever the transaction is retried. */
 export type WriteJob<T> = (group: Group) => Promise<T>;
@@ -68,7 +69,7 @@ export function createWriteQueue(
       await entry.renew();
       await using _held = long ? await entry.hold() : undefined;
       const deadlineMs = performance.now() + (long ? LONG_MS : options.writeTimeoutMs);
-      return await retry({ deadlineMs, long }, entry.unblock, (attempt) =>
+      return await retryWrite({ deadlineMs, long }, entry.unblock, (attempt) =>
         runTransaction(
           connection,
           session,
@@ -210,25 +211,23 @@ async function runAlone(connection: Connection, group: Group, jobs: readonly Wai
 }
 
 /** Retries after transient errors, until the deadline. */
-async function retry<T>(
+async function retryWrite<T>(
   { deadlineMs, long }: { deadlineMs: number; long: boolean },
   unblock: () => Promise<void>,
   run: (attempt: number) => Promise<T>,
 ): Promise<T> {
   let stuckSinceMs: number | undefined;
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await run(attempt);
-    } catch (thrown) {
-      if (!isWorthRetrying(thrown)) throw thrown;
-      stuckSinceMs = isConflict(thrown) ? (stuckSinceMs ?? performance.now()) : undefined;
-      if (stuckSinceMs !== undefined && performance.now() - stuckSinceMs > STUCK_MS) {
-        await unblock();
-        stuckSinceMs = undefined;
-      }
-      if (!(await pauseBefore(attempt, deadlineMs)))
-        throw long && isConflict(thrown) ? crowdedOut(thrown) : thrown;
-    }
+  const onFailure = async (thrown: unknown): Promise<void> => {
+    stuckSinceMs = isConflict(thrown) ? (stuckSinceMs ?? performance.now()) : undefined;
+    if (stuckSinceMs === undefined || performance.now() - stuckSinceMs <= STUCK_MS) return;
+    await unblock();
+    stuckSinceMs = undefined;
+  };
+  try {
+    const terms = { ...until(deadlineMs), isTransient: isWorthRetrying, onFailure };
+    return await retry(terms, (_, attempt) => run(attempt));
+  } catch (thrown) {
+    throw long && isWorthRetrying(thrown) && isConflict(thrown) ? crowdedOut(thrown) : thrown;
   }
 }
 

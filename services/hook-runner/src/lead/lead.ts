@@ -2,7 +2,6 @@ import { addAbortListener } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import type { OwnVitals } from '@colonnade/contracts';
 import {
@@ -25,6 +24,7 @@ import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { standBy } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import { poll } from '@colonnade/service-kit/retry';
 
 /**
  * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
@@ -177,8 +177,7 @@ async function endOrphans(store: RunStore, graceMs: number, telemetry: Telemetry
   await Promise.all(
     orphans.map(async ({ pid, birth }) => {
       await endGroup(pid, graceMs);
-      const deadline = performance.now() + DYING_MS;
-      while (processBirth(pid) === birth && performance.now() < deadline) await sleep(DYING_LOOK_MS);
+      await poll({ limitMs: DYING_MS, pause: DYING_LOOK_MS }, () => processBirth(pid) !== birth);
       telemetry.orphanEnded(pid);
     }),
   );

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { poll } from '@colonnade/service-kit/retry';
 
 const LOOK_EVERY_MS = 20;
 
@@ -23,12 +23,8 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
  */
 export async function endGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;
-  const deadline = performance.now() + graceMs;
-  while (performance.now() < deadline) {
-    await sleep(LOOK_EVERY_MS);
-    if (!signalGroup(groupId, 0)) return;
-  }
-  signalGroup(groupId, 'SIGKILL');
+  const patience = { limitMs: graceMs + LOOK_EVERY_MS, pause: LOOK_EVERY_MS };
+  if (!(await poll(patience, () => !signalGroup(groupId, 0)))) signalGroup(groupId, 'SIGKILL');
 }
 
 /**

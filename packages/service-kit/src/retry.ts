@@ -1,0 +1,54 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Backoff, backoffMs } from './backoff.ts';
+
+export type Patience = {
+  /** Measured on the monotonic clock. There is always one attempt, but no pause that would end after this limit. */
+  limitMs: number;
+  /** The pause between attempts, which is fixed if it is a number of milliseconds. */
+  pause: number | Backoff;
+  /** Ends a pause with an `AbortError`. */
+  signal?: AbortSignal | undefined;
+};
+
+export type RetryTerms = Patience & {
+  /** By default, every error is worth another attempt. */
+  isTransient?(thrown: unknown): boolean;
+  /** Called after each transient error. */
+  onFailure?(thrown: unknown): unknown;
+};
+
+/**
+ * Repeats `work` until it succeeds.
+ * @param work receives the remaining whole milliseconds, and the number of failed attempts
+ * @throws the last error from `work`, if it is not transient or the time is up
+ */
+export async function retry<T>(terms: RetryTerms, work: (leftMs: number, failures: number) => Promise<T>): Promise<T> {
+  const deadlineMs = performance.now() + terms.limitMs;
+  for (let failures = 0; ; failures += 1) {
+    try {
+      return await work(Math.max(1, Math.floor(deadlineMs - performance.now())), failures);
+    } catch (thrown) {
+      if (terms.isTransient?.(thrown) === false) throw thrown;
+      await terms.onFailure?.(thrown);
+      if (!(await pauseWithin(deadlineMs, failures + 1, terms))) throw thrown;
+    }
+  }
+}
+
+/**
+ * Repeats `isDone` until it returns true.
+ * @returns false if the time is up
+ */
+export async function poll(patience: Patience, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
+  const deadlineMs = performance.now() + patience.limitMs;
+  for (let looks = 1; !(await isDone()); looks += 1)
+    if (!(await pauseWithin(deadlineMs, looks, patience))) return false;
+  return true;
+}
+
+async function pauseWithin(deadlineMs: number, attempts: number, { pause, signal }: Patience): Promise<boolean> {
+  const pauseMs = typeof pause === 'number' ? pause : backoffMs(attempts, pause);
+  if (performance.now() + pauseMs >= deadlineMs) return false;
+  await sleep(pauseMs, undefined, { signal });
+  return true;
+}
