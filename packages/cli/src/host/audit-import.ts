@@ -225,7 +225,7 @@ async function waitForLog(job: Import, startMs: number, waitMs: number): Promise
     });
     return job.missing.size === 0;
   };
-  if (job.missing.size > 0 && waitMs > 0) await poll({ limitMs: waitMs, pause: 500 }, isLogged);
+  if (job.missing.size > 0 && waitMs > 0) await poll({ limitMs: waitMs + 500, pause: 500 }, isLogged);
   if (job.missing.size > 0)
     job.note(
       `${job.missing.size} events have not reached ${job.log}: check "colonnade status", "colonnade audit dead" and --policy`,

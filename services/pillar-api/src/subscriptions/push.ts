@@ -6,7 +6,7 @@ import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inAttemptSpan } from './trace.ts';
 import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
-import { isPaused, readWebhookState, type WebhookState, writeWebhookState } from './webhook-state.ts';
+import { isMisdated, isPaused, readWebhookState, type WebhookState, writeWebhookState } from './webhook-state.ts';
 
 export type PushParts = {
   key: string;
@@ -132,7 +132,8 @@ export async function openPush(
     if (state.error === undefined) return Number.POSITIVE_INFINITY;
     // Count from the end of a pause, or an event that always causes one would leave no time for the others.
     const { error, pausedUntilMs = 0 } = state;
-    const quietSinceMs = Math.max(error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0);
+    const times = [error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0];
+    const quietSinceMs = Math.max(...times.filter((ms) => !isMisdated(ms)));
     return quietSinceMs + CATCH_UP_MS - Date.now();
   };
   const findWaiting = async () => {

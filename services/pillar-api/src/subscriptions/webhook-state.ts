@@ -25,7 +25,12 @@ export function writeWebhookState(inbox: Inbox, state: WebhookState): Promise<vo
 }
 
 export function isPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
-  return pausedUntilMs > Date.now() && !isFromFuture(pausedUntilMs - LIMITS.webhookPauseMs);
+  return pausedUntilMs > Date.now() && !isMisdated(pausedUntilMs);
+}
+
+/** A time beyond the longest pause was recorded under a wrong date. */
+export function isMisdated(timeMs: number): boolean {
+  return isFromFuture(timeMs - LIMITS.webhookPauseMs);
 }
 
 /** Resumes delivery. The job that posts events notices within a second. */

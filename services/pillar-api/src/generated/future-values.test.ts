@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withState } from '@colonnade/value/outline';
+import { createFutureSchedule } from './future-values.ts';
+import type { Slot } from './slots.ts';
+
+const DAY_MS = 86_400_000;
+const madeOn = (day: number, recipe: object): Slot =>
+  ({ held: withState({}, { made_at: new Date(day * DAY_MS).toISOString() }), source: { recipe } }) as Slot;
+
+test('a password from the future is due within one period, on the same day after a restart', (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  const start = () => createFutureSchedule({ isSetBack: () => false });
+  const slot = madeOn(400, { type: 'password', every: '90d' });
+  const dueMs = start();
+  assert.equal(dueMs(slot), 40 * DAY_MS);
+  t.mock.timers.tick(39 * DAY_MS);
+  assert.equal(start()(slot), 40 * DAY_MS);
+  t.mock.timers.tick(2 * DAY_MS);
+  assert.equal(dueMs(slot), 40 * DAY_MS);
+  assert.equal(dueMs(madeOn(400, { type: 'password' })), Infinity);
+});
