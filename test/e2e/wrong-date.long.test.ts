@@ -5,7 +5,15 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { admitMaster, connectBridge, createApiClient, type MasterCredentials, registerMaster, type Stack, startStack } from '@colonnade/embedded';
+import {
+  admitMaster,
+  connectBridge,
+  createApiClient,
+  type MasterCredentials,
+  registerMaster,
+  type Stack,
+  startStack,
+} from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { createFaultyHost, type FaultyHost } from '../support/faulty-host.ts';
 import { watchHealth } from '../support/health.ts';
@@ -14,7 +22,7 @@ import { waitFor } from '../support/wait-for.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const PATIENTLY = { limitMs: 120_000, everyMs: 300 };
+const PATIENTLY = { limitMs: 25_000, everyMs: 300 };
 const SETTINGS = {
   HISTORY_KEEP_DAYS: '100',
   KMS_KEY_MAX_AGE_S: String(30 * 86_400),
@@ -60,16 +68,24 @@ async function restart(whileStopped?: () => Promise<void>): Promise<void> {
   stack = await startStack({ dir, report() {}, env: { ...host.env, ...SETTINGS } });
 }
 
-async function untilKeysRotate(): Promise<void> {
-  await until('new versions of both keys', async () => {
-    const keys = await list<{ versions: { created_at: string }[] }>('/keys');
-    return keys.every(({ versions }) => versions.some((one) => isNow(one.created_at)));
+async function untilWarned(line: RegExp): Promise<void> {
+  await until(String(line), async () => {
+    assert.match(await health().warnings(), line);
+    return true;
   });
+}
+
+async function untilKeysRotate(): Promise<void> {
+  for (const key of ['identity', 'pillars'])
+    await until(`a new version of ${key}`, async () =>
+      (await list<{ created_at: string }>(`/keys/${key}/versions`)).some((one) => isNow(one.created_at)),
+    );
 }
 
 async function passTime(ms: number): Promise<void> {
   await host.passTime(ms);
-  await until('the new date', async () => isNow((await health().report()).at));
+  const dateMs = host.nowMs();
+  await until('the new date', async () => Date.parse((await health().report()).at) >= dateMs);
 }
 
 before(async () => {
@@ -91,12 +107,13 @@ after(() => owned.disposeAsync());
 test('a jump back is reported, and replaces no password or certificate', async () => {
   const earlier = await receive();
   await host.setClockAhead(-400 * DAY_MS);
-  await health().untilNamed('date', /jumped back by 400 days/u, 'warnings');
+  await untilWarned(/jumped back by 400 days/u);
   // This value proves that the generator has run, and that a key still encrypts.
   await addRecipe('witness', { type: 'password', every: '1h' });
   await passTime(HOUR_MS);
   await until('a rotation', async () => (await countVersions('witness')) > 1);
   await host.setClockAhead(0);
+  await untilWarned(/jumped ahead by 400 days/u);
   const { daily, yearly, tls } = await until('a pillar', receive);
   assert.deepEqual({ daily, yearly, tls }, earlier);
 });
@@ -109,7 +126,9 @@ test('after a jump ahead is corrected, certificates, generations and schedules r
   await untilKeysRotate();
 
   await host.setClockAhead(0);
-  await until('a valid certificate', async () => isNow(new X509Certificate((await receive()).tls.cert).validFrom));
+  await until('a valid certificate', async () =>
+    isNow(new X509Certificate((await receive()).tls.cert).validFrom),
+  );
   await until("a generation with today's date", async () => isNow((await listGenerations())[0] ?? ''));
   await addRecipe('later', { type: 'password', every: '1d' });
   const earlier = await receive();
@@ -121,7 +140,7 @@ test('after a jump ahead is corrected, certificates, generations and schedules r
   assert.equal((await receive()).yearly, earlier.yearly);
   await passTime(30 * DAY_MS);
   await untilKeysRotate();
-  assert.doesNotMatch(await health().warnings(), /deleted by age/u);
+  await until('no warning', async () => !(await health().warnings()).includes('deleted by age'));
 });
 
 test('after a start under a later date, nothing is deleted until the services have run for a day', async () => {
@@ -141,15 +160,15 @@ test('after a start under a later date, nothing is deleted until the services ha
     await host.passTime(400 * DAY_MS);
   });
   const all = 'audit-sink, crypto-kms, hook-runner, pillar-api';
-  await health().untilNamed('date', new RegExp(`400 days later.*${all}.*24 hours`, 'u'), 'warnings');
+  await untilWarned(new RegExp(`400 days later.*${all}.*24 hours`, 'u'));
   await passTime(13 * HOUR_MS);
-  await health().untilNamed('date', new RegExp(`${all}.*11 hours`, 'u'), 'warnings');
+  await untilWarned(new RegExp(`${all}.*11 hours`, 'u'));
   await restart();
-  await health().untilNamed('date', new RegExp(`${all}.*11 hours`, 'u'), 'warnings');
+  await untilWarned(new RegExp(`${all}.*11 hours`, 'u'));
   assert.deepEqual(await until('an answer', findKept), { auditFile: true, generation: true, version: true });
   assert.ok(existsSync(revocation));
 
   await passTime(12 * HOUR_MS);
   await until('the deletions', async () => !Object.values(await findKept()).includes(true));
-  assert.doesNotMatch(await health().warnings(), /deleted by age/u);
+  await until('no warning', async () => !(await health().warnings()).includes('deleted by age'));
 });

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
 import type { Installation } from './installation.ts';
 import { messageOf } from './text.ts';
-import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
 
 const LIMIT_MS = 180_000;
 const TELL_MS = 20_000;

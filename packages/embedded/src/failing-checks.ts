@@ -1,6 +1,6 @@
 import type { Readiness } from '@colonnade/service-kit';
-import type { ServiceProcess } from './service-process.ts';
 import { poll } from '@colonnade/service-kit/retry';
+import type { ServiceProcess } from './service-process.ts';
 
 const PATIENCE_MS = 20_000;
 

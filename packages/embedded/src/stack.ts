@@ -4,6 +4,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import { startExchange } from './exchange.ts';
 import { holdLastingPorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
@@ -20,7 +21,6 @@ import {
 import { createProgressReporter } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
-import { retry } from '@colonnade/service-kit/retry';
 
 export type StackOptions = {
   /** The folder for the whole installation: secrets, store, streams and logs. */
@@ -286,12 +286,15 @@ async function provisionWithRetries(
   const tell = createProgressReporter((seconds) =>
     report(`nats-server is not ready after ${seconds} s: ${why}; its log: ${nats.logFile}`),
   );
-  const isTransient = (error: unknown): boolean => error instanceof ColonnadeError && error.retryable && !hasEnded();
+  const isTransient = (error: unknown): boolean =>
+    error instanceof ColonnadeError && error.retryable && !hasEnded();
   const onFailure = ({ message }: Error): void => {
     why = message;
     tell();
   };
-  await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () => provision(nats, secrets, options));
+  await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () =>
+    provision(nats, secrets, options),
+  );
 }
 
 /** Creates the streams as `provisioner`, the only user allowed to do so. */

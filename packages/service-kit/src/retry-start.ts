@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Logger } from './telemetry.ts';
 import { retry } from './retry.ts';
+import type { Logger } from './telemetry.ts';
 
 /** Long enough that a supervisor won't mistake the resulting restarts for a crash loop. */
 const RETRY_FOR_MS = 120_000;

@@ -22,7 +22,10 @@ export type RetryTerms = Patience & {
  * @param work receives the remaining whole milliseconds, and the number of failed attempts
  * @throws the last error from `work`, if it is not transient or the time is up
  */
-export async function retry<T>(terms: RetryTerms, work: (leftMs: number, failures: number) => Promise<T>): Promise<T> {
+export async function retry<T>(
+  terms: RetryTerms,
+  work: (leftMs: number, failures: number) => Promise<T>,
+): Promise<T> {
   const deadlineMs = performance.now() + terms.limitMs;
   for (let failures = 0; ; failures += 1) {
     try {
@@ -46,7 +49,11 @@ export async function poll(patience: Patience, isDone: () => boolean | Promise<b
   return true;
 }
 
-async function pauseWithin(deadlineMs: number, attempts: number, { pause, signal }: Patience): Promise<boolean> {
+async function pauseWithin(
+  deadlineMs: number,
+  attempts: number,
+  { pause, signal }: Patience,
+): Promise<boolean> {
   const pauseMs = typeof pause === 'number' ? pause : backoffMs(attempts, pause);
   if (performance.now() + pauseMs >= deadlineMs) return false;
   await sleep(pauseMs, undefined, { signal });

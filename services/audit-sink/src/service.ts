@@ -11,6 +11,7 @@ import {
   type Logger,
   type Running,
 } from '@colonnade/service-kit';
+import { type RunningDateGuard, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -26,7 +27,6 @@ import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
-import { type RunningDateGuard, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
 
@@ -91,7 +91,12 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
-  const file = logBackend(config, { bus, telemetry, wakePruning, dateGuard }, filterOf(config.logPolicyFile), known);
+  const file = logBackend(
+    config,
+    { bus, telemetry, wakePruning, dateGuard },
+    filterOf(config.logPolicyFile),
+    known,
+  );
   const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));

@@ -14,9 +14,9 @@ import {
 } from '@colonnade/contracts';
 import type { Keyring, KeyVersion, State } from '@colonnade/keyring';
 import { zKeyName } from '@colonnade/keyring';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
 import type { Telemetry } from './telemetry.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const BUDGET_MS = 2000;
 const FOLDER = 'keys-told';
@@ -42,7 +42,8 @@ export async function openKeyEvents(
   const file = path.join(FOLDER, `${keyring.name}.json`);
   const read = () => state.read(file, zPublishedKey);
   const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
-  const since = (last: PublishedKey | undefined) => eventsSince(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
+  const since = (last: PublishedKey | undefined) =>
+    eventsSince(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
   let published = await read();
   if (published === undefined) {
     published = since(undefined).published;

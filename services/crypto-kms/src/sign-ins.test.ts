@@ -28,7 +28,11 @@ const signInOf = (sub: string, expires_at_ms: number) => ({
 
 test('limits sign-ins per name and in total, exempts the root key from the total, and frees expired ones', async () => {
   const entries = new Map<string, unknown>();
-  const signIns = openSignIns(stateInMemory(entries), { find: async () => undefined }, { trustedNowMs: Date.now });
+  const signIns = openSignIns(
+    stateInMemory(entries),
+    { find: async () => undefined },
+    { trustedNowMs: Date.now },
+  );
   for (let count = 0; count < LIMITS.signInsPerName; count += 1) await signIns.add(signInOf('ci/a', 10), 0);
   await assert.rejects(signIns.add(signInOf('ci/a', 10), 0), { code: 'rate_limited', message: /this name/u });
   await signIns.add(signInOf('ci/b', 10), 0);
@@ -46,7 +50,11 @@ test('one person cannot crowd out everyone else by signing in and out', async ()
   const ended = Array.from({ length: LIMITS.signInsKeptPerName }, (_, i) => {
     return [`sign-ins/${i}`, { ...signInOf('ann', 10), ended: true }] as const;
   });
-  const signIns = openSignIns(stateInMemory(new Map(ended)), { find: async () => undefined }, { trustedNowMs: Date.now });
+  const signIns = openSignIns(
+    stateInMemory(new Map(ended)),
+    { find: async () => undefined },
+    { trustedNowMs: Date.now },
+  );
   await assert.rejects(signIns.add(signInOf('ann', 10), 0), { message: /has signed in 300 times/u });
   await signIns.add(signInOf('bob', 10), 0);
 });

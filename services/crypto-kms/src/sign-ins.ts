@@ -1,10 +1,10 @@
 import { ColonnadeError, int, LIMITS, READER_RIGHTS, zScope } from '@colonnade/contracts';
 import { ROOT_KEY_SUB } from '@colonnade/identity';
 import { removeExpired, type State } from '@colonnade/keyring';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
 import type { Readers } from './api-tokens.ts';
 import type { Holder } from './grants.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const GROUP = 'sign-ins';
 const ID = /^[0-9a-f]{32}$/u;

@@ -1,6 +1,7 @@
 // hook-runner's background jobs. packages/service-kit/README.md explains the fields.
 import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
 import { publishGenerationEnd } from './generation/publish-ends.ts';
@@ -18,7 +19,6 @@ import type { RunStore } from './store/run-store.ts';
 import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const LONGEST_SPACING_MS = 200;
 
@@ -59,7 +59,17 @@ export type LeaderParts = {
 
 /** The leader's jobs, which all stop before its store is closed. */
 export function leaderJobs(parts: LeaderParts) {
-  const { config, bus, store, runner, scheduler, telemetry, dateGuard, noteTouched, stopHooks: hooks } = parts;
+  const {
+    config,
+    bus,
+    store,
+    runner,
+    scheduler,
+    telemetry,
+    dateGuard,
+    noteTouched,
+    stopHooks: hooks,
+  } = parts;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
   /** A NATS consumer runs as one long round, and retries failed batches on its own. */

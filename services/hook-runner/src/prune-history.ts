@@ -1,10 +1,10 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { HookRunnerConfig } from './config.ts';
 import { inventoryFolder } from './inventories.ts';
 import type { RunStore } from './store/run-store.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const DAY_MS = 86_400_000;
 

@@ -3,11 +3,11 @@ import { mkdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, mergerRefresh, startCall, zMasterId, zMinionId } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import type { HookRunnerConfig } from './config.ts';
 import type { GenerationStore } from './store/generation-store.ts';
 import type { Telemetry } from './telemetry.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 /**
  * The folder where hooks queue lists of minions to refresh. See `policy-generation-finished/50-salt-refresh-pillar`.
@@ -81,7 +81,10 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
   if (failures.length > 0) throw failures[0];
 }
 
-async function sendList(file: string, { config, bus, store, telemetry, dateGuard }: RefreshDeps): Promise<void> {
+async function sendList(
+  file: string,
+  { config, bus, store, telemetry, dateGuard }: RefreshDeps,
+): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
   const { byMaster, bad } = parseRefreshList(await readFile(file, 'utf8'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));

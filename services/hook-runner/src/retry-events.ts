@@ -14,6 +14,7 @@ import {
   zDeadLetter,
   zServiceEvent,
 } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
@@ -25,7 +26,6 @@ import { explainFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;

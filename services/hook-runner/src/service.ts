@@ -11,6 +11,7 @@ import {
   type Running,
   untilAborted,
 } from '@colonnade/service-kit';
+import { type DateWatch, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 import { checkWritable, startFitness } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -32,7 +33,6 @@ import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 import { createRunnerVitals, type ReadVitals } from './vitals.ts';
-import { type DateWatch, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
 
 export type HookRunner = Running & { url: string };
 
@@ -102,7 +102,17 @@ export async function createHookRunner(
     canLead = can;
   };
   const leading = startJob(
-    leadJob({ config, bus, telemetry, fitness, dateGuard, readStandbyVitals, noteCanLead, stopHooks: stop.hooks, work }),
+    leadJob({
+      config,
+      bus,
+      telemetry,
+      fitness,
+      dateGuard,
+      readStandbyVitals,
+      noteCanLead,
+      stopHooks: stop.hooks,
+      work,
+    }),
   );
   started.defer(async () => {
     taking.abort();
@@ -120,7 +130,8 @@ export async function createHookRunner(
   };
 }
 
-type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { dateGuard: DateWatch; readVitals: ReadVitals; term: string | undefined };
+type LeaderDeps = RunnerDeps &
+  Pick<Lead, 'isHeld'> & { dateGuard: DateWatch; readVitals: ReadVitals; term: string | undefined };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
 /**
@@ -145,7 +156,14 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
     atOnce: dispatcher.capacity,
   };
   const running = new Set<Progress>();
-  const scheduler = createScheduler(config, { bus, store: generations, runner, telemetry, running, dateGuard });
+  const scheduler = createScheduler(config, {
+    bus,
+    store: generations,
+    runner,
+    telemetry,
+    running,
+    dateGuard,
+  });
   const noteTouched: LeaderParts['noteTouched'] = (touched, how = {}) => {
     generations.touch(touched, how);
     scheduler.noteChange();

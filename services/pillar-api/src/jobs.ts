@@ -141,7 +141,9 @@ export function estateJobs(
   } satisfies JobTable;
 }
 
-export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>) {
+export function upkeepJobs(
+  parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
+) {
   const { config, store, retention, rewrap, events } = parts;
   const leases = leasesOf(store, config);
   return {

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
+import { mockClocks } from '../../../test/support/mock-clocks.ts';
 import type { Estate } from '../src/estate/estate.ts';
 import type { Change } from '../src/estate/pipeline-types.ts';
 import { createMembershipRepair } from '../src/minions/membership/repair.ts';
 import { join, listEnvs, openEstate, place, tell } from './narrow-estate.ts';
-import { mockClocks } from '../../../test/support/mock-clocks.ts';
 
 const MINIONS = ['a.example', 'b.example', 'c.example'];
 

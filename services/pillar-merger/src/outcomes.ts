@@ -107,7 +107,8 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
     async sendIfDue() {
       const isBusy = requests > BUSY_REQUESTS;
       requests = 0;
-      const canWait = Math.abs(nowMs() - sentUpToMs) < POSTPONED_MS && unsent.size < 0.75 * LIMITS.unsentOutcomes;
+      const canWait =
+        Math.abs(nowMs() - sentUpToMs) < POSTPONED_MS && unsent.size < 0.75 * LIMITS.unsentOutcomes;
       try {
         if (!isBusy || !canWait) await send();
       } finally {

@@ -16,6 +16,7 @@ import {
   type SendList,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { poll } from '@colonnade/service-kit/retry';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, refuseFile, usageError } from '../errors.ts';
@@ -23,7 +24,6 @@ import { secondsIfGiven, TIME_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress, type Output } from '../terminal/output.ts';
 import { type LoggedEvent, readEventFiles, readFilter, requireJsonLines } from './audit-files.ts';
 import { LOG_OPTION, logPath, readQuery, skippedNote } from './audit-log.ts';
-import { poll } from '@colonnade/service-kit/retry';
 
 const LIST = { events: 200, bytes: 4 * 1024 * 1024 };
 const TRIES = 5;

@@ -1,6 +1,7 @@
 // The program that runs inside the backup and restore pods, started by `kubernetes.ts`.
 import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
+import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
@@ -11,7 +12,6 @@ import { messageOf } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
 import { SILENCE_S } from './manifest.ts';
 import { loadStreams, saveStreams } from './streams.ts';
-import { poll } from '@colonnade/service-kit/retry';
 
 const open = () =>
   openInstallation(SITE_FILE, {

@@ -4,11 +4,11 @@ import { startService } from '@colonnade/embedded';
 import { publicKeyOf } from '@colonnade/identity';
 import { type Installation, isRetiring } from '../installation.ts';
 import { signInWithRootKey } from '../key-sign-ins.ts';
+import { tryFor } from '../retry.ts';
 import { openRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
 import { callApi } from '../servers/http.ts';
 import { ESTATE } from './manifest.ts';
-import { tryFor } from '../retry.ts';
 
 const LIMIT_MS = 60_000;
 /** pillar-api rate-limits requests that have no valid token. */

@@ -4,11 +4,11 @@ import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
 import { ColonnadeError, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
-import { retry } from '@colonnade/service-kit/retry';
 
 const SILENCE_MS = 60_000;
 /** How long a subscription may take to propagate through a cluster. */

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { poll } from '@colonnade/service-kit/retry';
 import type { Child, Exit } from './child.ts';
 import type { Report } from './tools.ts';
 import { untilStopped } from './until-stopped.ts';
-import { poll } from '@colonnade/service-kit/retry';
 
 /** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {

@@ -1,3 +1,4 @@
+import { DATE_LIMITS } from '@colonnade/contracts/basics';
 import { canonicalText } from '@colonnade/value';
 import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
 import type { PillarRecord } from '../records/pillars.ts';
@@ -19,7 +20,6 @@ import type { ClockDocument, Connection, HistoryDocument, Tables } from './conne
 import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
-import { DATE_LIMITS } from '@colonnade/contracts/basics';
 
 /** The maximum number of versions scanned for one page of pids. A pillar can have many versions in a scope. */
 const ROWS_AT_ONCE = 1000;
@@ -357,7 +357,10 @@ export function createRows(tables: Tables, within: object) {
       // A time far ahead came from a wrong date, and is replaced.
       const newer = { $gte: new Date(atMs), $lte: new Date(atMs + DATE_LIMITS.jumpMs) };
       const change = { $set: { last_used_at: new Date(atMs) } };
-      await tables.tokens.updateOne({ _id: id, last_used_at: { $not: newer } }, change, { ...within, hint: INDEX.id });
+      await tables.tokens.updateOne({ _id: id, last_used_at: { $not: newer } }, change, {
+        ...within,
+        hint: INDEX.id,
+      });
     },
     /**
      * Filters by value in this process, because the server does not have the canonical text. The server applies all

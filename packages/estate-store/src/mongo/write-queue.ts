@@ -1,4 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import { isAsNew, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import {
@@ -14,7 +15,6 @@ import {
 import { until } from './retry.ts';
 import { type Group, runTransaction } from './transaction.ts';
 import { createWriterEntry } from './unblock.ts';
-import { retry } from '@colonnade/service-kit/retry';
 
 /** One write inside a transaction. It runs again whenever the transaction is retried. */
 export type WriteJob<T> = (group: Group) => Promise<T>;

@@ -1,6 +1,6 @@
 import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
-import type { MinionStateRow } from '../records/minion-states.ts';
 import { isFromFuture } from '@colonnade/contracts/basics';
+import type { MinionStateRow } from '../records/minion-states.ts';
 
 export function blankState(
   { master, id }: { master: string; id: string },

@@ -45,7 +45,8 @@ export async function startDateGuard(
       if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_EVERY_MS) return;
       await memory.write(formatMark(mark));
       saved = mark;
-      if (hasChanged && mark.jump) logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
+      if (hasChanged && mark.jump)
+        logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
     },
     logFailure: (err) => logger.warn({ err }, 'the date could not be saved for the next start'),
     logsOnce: true,

@@ -14,7 +14,8 @@ export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
 export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
   const byMs = nowMs - seenMs;
-  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, byMs, true) };
+  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs)
+    return { seenMs: nowMs, jump: addJump(jump, byMs, true) };
   return { seenMs: nowMs, jump };
 }
 
@@ -30,7 +31,8 @@ export function formatMark({ seenMs, jump }: DateMark): string {
 
 /** @returns undefined if the text is not a mark */
 export function parseMark(text: string): DateMark | undefined {
-  const [, seen, by, net, wait, when] = /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
+  const [, seen, by, net, wait, when] =
+    /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
   if (seen === undefined) return undefined;
   if (by === undefined) return { seenMs: Number(seen) };
   const jump = { by_ms: Number(by), net_ms: Number(net), at_start: when === 'start', wait_ms: Number(wait) };

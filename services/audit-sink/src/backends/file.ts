@@ -4,6 +4,7 @@ import { type KnownStretches, namesOf } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
@@ -13,7 +14,6 @@ import { createPersister } from '../file/write-in-turn.ts';
 import type { Writer } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { Backend } from './backend.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type FileBackendOptions = BatchTakerOptions & {
   path: string;

@@ -2,14 +2,14 @@ import path from 'node:path';
 import type { FileNames } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditAnchorSubject, ColonnadeError, encode, startCall, zAuditAnchor } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { removalEntry } from './open-log.ts';
 import { cacheLatestTimes, type KeepOptions, pruneRotated, type Removal, removeDrafts } from './prune.ts';
 import type { Persister } from './write-in-turn.ts';
 import type { Writer } from './writer.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import type { NextRound } from '@colonnade/service-kit/jobs';
 
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {

@@ -89,7 +89,13 @@ async function scheduleIdentityKey(dir: string) {
   const keyring = await openKeyring({ state, name: 'identity', root, prepublishMs: MINUTE_MS, nowMs });
   const statesAfter = async (ms: number) => {
     clock.ms += ms;
-    await maintainKey({ ...silent, keyring, maxAgeMs: MONTH_MS, isPublic: true, dateGuard: { trustedNowMs: nowMs } });
+    await maintainKey({
+      ...silent,
+      keyring,
+      maxAgeMs: MONTH_MS,
+      isPublic: true,
+      dateGuard: { trustedNowMs: nowMs },
+    });
     return keyring.versions().map((one) => one.state);
   };
   return { keyring, statesAfter };
@@ -130,13 +136,24 @@ test('a key that was created under a later date encrypts, and gets a schedule', 
 test('a wrong date neither erases a version nor brings a barred one back', async () => {
   await using dir = await tempDir('rotation');
   let nowMs = MONTH_MS;
-  const keyring = await openKeyring({ state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0, nowMs: () => nowMs });
+  const keyring = await openKeyring({
+    state: folderState(dir.path),
+    name: 'pillars',
+    root,
+    prepublishMs: 0,
+    nowMs: () => nowMs,
+  });
   nowMs = 3 * MONTH_MS;
   await keyring.rotate();
   await keyring.setMinVersion(2);
   await keyring.destroy(1, HOUR_MS);
   nowMs = 12 * MONTH_MS;
-  await maintainKey({ ...silent, keyring, maxAgeMs: undefined, dateGuard: { trustedNowMs: () => undefined } });
+  await maintainKey({
+    ...silent,
+    keyring,
+    maxAgeMs: undefined,
+    dateGuard: { trustedNowMs: () => undefined },
+  });
   nowMs = 2 * MONTH_MS;
   assert.equal(keyring.active().kid, 'pillars-v2');
   assert.equal((await keyring.undestroy(1)).state, 'retired');

@@ -2,8 +2,8 @@ import type { Auditor } from '@colonnade/audit';
 import { isFromFuture, toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { MAX_NOTICE_MS, versionRef } from '@colonnade/keyring';
-import { auditedChange } from '../audit-trail.ts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import { auditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
 export type RecordOwnAct = (
@@ -39,7 +39,8 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     if (await keyring.refresh()) onRefreshed(keyring.versions());
     onUsed(keyring.versions());
     const nowMs = options.dateGuard.trustedNowMs();
-    const erased = nowMs === undefined ? [] : await keyring.eraseDue((version, erase) => record('erase', version, erase));
+    const erased =
+      nowMs === undefined ? [] : await keyring.eraseDue((version, erase) => record('erase', version, erase));
     for (const version of erased) onErased(version);
     const ageMs = nowMs !== undefined && isMisdated(keyring.versions(), nowMs) ? Infinity : keyring.ageMs();
     if (maxAgeMs === undefined || ageMs === undefined) return;

@@ -16,11 +16,11 @@ import {
 } from '@colonnade/contracts';
 import { createWorkloadCheck, type WorkloadIdentity } from '@colonnade/identity';
 import { removeExpired, type State } from '@colonnade/keyring';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
 import type { SigningKeys } from './signing-keys.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type Issued = { token: string; jti: string; expires_at_ms: number };
 
@@ -131,13 +131,22 @@ export type Enrolments = {
 };
 
 /** @throws ColonnadeError `misconfigured` if other users can access the folder */
-export async function openEnrolments(state: State, nowMs: () => number, dateGuard: DateGuard = { trustedNowMs: nowMs }): Promise<Enrolments> {
+export async function openEnrolments(
+  state: State,
+  nowMs: () => number,
+  dateGuard: DateGuard = { trustedNowMs: nowMs },
+): Promise<Enrolments> {
   const dir = 'enrolments';
   state.open(dir);
   const fileOf = (sid: string) => path.join(dir, `${sid}.json`);
   return {
     async make(workload, sid, lifetimeS) {
-      await removeExpired(state, dir, zEnrolment, (one) => one.expires_at_ms <= (dateGuard.trustedNowMs() ?? 0));
+      await removeExpired(
+        state,
+        dir,
+        zEnrolment,
+        (one) => one.expires_at_ms <= (dateGuard.trustedNowMs() ?? 0),
+      );
       const secret = randomBytes(32).toString('base64url');
       const expires_at_ms = nowMs() + lifetimeS * 1000;
       const made = await state.create(fileOf(sid), zEnrolment, {

@@ -3,6 +3,7 @@ import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/con
 import { createTaskView, type TaskView } from '@colonnade/identity';
 import type { Keys, State } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
@@ -17,7 +18,6 @@ import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
 import { createSigningKeys, type SigningKey } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 type WorkloadState = {
   keyring: Keyring | undefined;

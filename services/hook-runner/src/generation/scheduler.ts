@@ -1,5 +1,6 @@
 import { isFromFuture, type TraceContext } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
@@ -7,7 +8,6 @@ import { checkFolders } from './check-folders.ts';
 import { findTotals } from './compile.ts';
 import { type GenerationDeps, generate } from './generate.ts';
 import { pauseAfterFailure, RETRY_MS } from './retry-delays.ts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 /**
  * Decides when generations run. Changes in quick succession share a generation, and changes made during one go into the

@@ -13,7 +13,9 @@ import {
   untilAborted,
   watchHold,
 } from '@colonnade/service-kit';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { Fitness } from '@colonnade/service-kit/fitness';
+import { poll } from '@colonnade/service-kit/retry';
 import type { HookRunnerConfig } from '../config.ts';
 import { endGroup, processBirth } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
@@ -23,8 +25,6 @@ import { type HeldLease, LAST_GRACE_MS } from './lease.ts';
 import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { standBy } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import { poll } from '@colonnade/service-kit/retry';
 
 /**
  * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
@@ -72,7 +72,12 @@ export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
-  using lead = openLead(path.join(config.stateDir, 'hooks.sqlite'), lock, parts.dateGuard, () => lease?.isHeld() !== false);
+  using lead = openLead(
+    path.join(config.stateDir, 'hooks.sqlite'),
+    lock,
+    parts.dateGuard,
+    () => lease?.isHeld() !== false,
+  );
   const { store } = lead;
   if (config.historyCopy) store.lineage.noteOpened();
   const stopWaiting = AbortSignal.any([signal, lead.lost]);

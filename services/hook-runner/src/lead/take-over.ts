@@ -1,5 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { HookRunnerConfig } from '../config.ts';
 import { forEachAtOnce } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
@@ -10,7 +11,6 @@ import { nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type Copy, serverLags, startCopy, trackChanges } from './copy.ts';
 import type { Claim } from './stand-by.ts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 const FOLDERS_AT_ONCE = 8;
 

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { TouchedMinion } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Database, Write } from './database.ts';
 import type { SharedPolicies } from './shared-policies.ts';
 import {
@@ -12,7 +13,6 @@ import {
   type Touch,
   touchOf,
 } from './touches.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type GenerationRecord = {
   /** The start time in ISO 8601, unique for each generation. */

@@ -1,4 +1,5 @@
 import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { type ProcessMark, processBirth } from '../run/process.ts';
 import {
   type HookResult,
@@ -13,7 +14,6 @@ import { createGenerationStore, type GenerationStore } from './generation-store.
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
 import { createLineage, type Lineage } from './lineage.ts';
 import { type CopyLink, createSharedPolicies } from './shared-policies.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
 

@@ -1,11 +1,11 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
 import type { EstateStore } from '@colonnade/estate-store';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../estate/estate.ts';
 import { type Closing, readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { Events } from '../telemetry.ts';
 import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 type Parts = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 

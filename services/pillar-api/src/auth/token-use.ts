@@ -1,5 +1,5 @@
-import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { isFromFuture } from '@colonnade/contracts';
+import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 
 /** Record a token's use at most this often, so that not every read causes a write. */
 const EVERY_MS = 60_000;

@@ -2,9 +2,9 @@ import type { Auditor } from '@colonnade/audit';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, Retention } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { holdLease, type LeaseTerms } from '@colonnade/service-kit/jobs';
 import type { Events } from '../telemetry.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type RetentionSettings = {
   /** How many recent versions of each pillar to keep, or undefined to keep all. */

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
 import type { Round } from '@colonnade/service-kit/jobs';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 import { create, join, listEnvs, openEstate, place, recipe } from '../../test/narrow-estate.ts';
 import { createGenerator } from './generator.ts';
 import type { PassParts } from './pass.ts';
-import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('after a write to a collection or minion, the generator looks only at the minions that have it', async (t) => {
   mockClocks(t);

@@ -1,15 +1,15 @@
 import { clipText, parseEnv, readOutline, type Vitals } from '@colonnade/contracts';
 import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
 import { backoffMs } from '@colonnade/service-kit/backoff';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { Round } from '@colonnade/service-kit/jobs';
 import { markersIn, recipeOf } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { keyOf, type MinionKey, withAllBelow } from '../minions/reach.ts';
 import { findAllSlots, findSlotsOf } from './find.ts';
+import { createFutureSchedule, HARMLESS_LEAD_MS } from './future-values.ts';
 import { type Pass, type PassParts, runPass } from './pass.ts';
 import { scheduledMs } from './slots.ts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import { createFutureSchedule, HARMLESS_LEAD_MS } from './future-values.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
 export type Generator = {
@@ -39,7 +39,11 @@ const EXAMPLE_CHARS = 600;
 /** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
 const readOrigin = (): number => Date.now() - performance.now();
 
-export function createGenerator(store: Estate['store'], parts: PassParts, date: Pick<DateWatch, 'isSetBack'>): Generator {
+export function createGenerator(
+  store: Estate['store'],
+  parts: PassParts,
+  date: Pick<DateWatch, 'isSetBack'>,
+): Generator {
   const futureDueMs = createFutureSchedule(date);
   /** Minions whose memberships have changed, as `master/id`. */
   const minions = new Set<string>();
@@ -63,7 +67,9 @@ export function createGenerator(store: Estate['store'], parts: PassParts, date: 
   const isPassDue = (): boolean => {
     originMs = Math.max(originMs, readOrigin());
     if (performance.now() < restUntilMs) return false;
-    return Date.now() >= nextMs || performance.now() >= againAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS;
+    return (
+      Date.now() >= nextMs || performance.now() >= againAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS
+    );
   };
   const startOver = (): void => {
     minions.clear();
@@ -124,7 +130,12 @@ export function createGenerator(store: Estate['store'], parts: PassParts, date: 
       if (keys === undefined) askAt(0);
       for (const key of keys ?? []) changed.add(key);
     }
-    const pass = await runPass(findSlotsOf(store, Array.from(changed, splitMinionKey)), parts, round, futureDueMs);
+    const pass = await runPass(
+      findSlotsOf(store, Array.from(changed, splitMinionKey)),
+      parts,
+      round,
+      futureDueMs,
+    );
     // Only a full pass reports to the health check, so request one after a failure.
     askAt(pass.isUnfinished ? 0 : pass.nextMs);
   };

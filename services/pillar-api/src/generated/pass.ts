@@ -2,9 +2,9 @@ import type { Auditor } from '@colonnade/audit';
 import { type Authority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
 import type { Round } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../kms/kms.ts';
+import type { FutureSchedule } from './future-values.ts';
 import { type Failures, generateAudited, isRaced, type MakeParts } from './make.ts';
 import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
-import type { FutureSchedule } from './future-values.ts';
 
 export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
 
@@ -39,7 +39,12 @@ const LIST_BUDGET_MS = 5000;
  * start over.
  * @throws ColonnadeError `unavailable` if the store cannot be read | `conflict` if the lease is lost
  */
-export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, round: Round, futureDueMs: FutureSchedule): Promise<Pass> {
+export async function runPass(
+  groups: AsyncIterable<Slot[]>,
+  parts: PassParts,
+  round: Round,
+  futureDueMs: FutureSchedule,
+): Promise<Pass> {
   const pass: Pass = {
     hasRecipes: false,
     nextMs: Infinity,

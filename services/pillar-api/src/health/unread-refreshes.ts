@@ -1,8 +1,8 @@
 import type { Check } from '@colonnade/bus/health-checks';
+import { isFromFuture } from '@colonnade/contracts';
 import { readHosts } from '@colonnade/estate-store';
 import { watchRefreshes } from '../minions/states/lost-refreshes.ts';
 import type { Seen } from './evidence.ts';
-import { isFromFuture } from '@colonnade/contracts';
 
 const OVERDUE_MS = 3_600_000;
 
@@ -25,7 +25,8 @@ export const unreadRefreshes: Check<Seen> = {
       // If the engine runs and other minions have been served since, these ones are just offline.
       const hasEngine = readHosts(reports[index]).hosts.some(({ isSilent }) => !isSilent);
       const beganMs = Date.parse(generation);
-      if (hasEngine && ((reports[index]?.servedAtMs ?? 0) > beganMs || isFromFuture(beganMs, nowMs))) continue;
+      if (hasEngine && ((reports[index]?.servedAtMs ?? 0) > beganMs || isFromFuture(beganMs, nowMs)))
+        continue;
       const followed = { state: 'current', master, changedGeneration: generation } as const;
       if ((await store.findMinionStates(incarnation, followed, 1)).length > 0) continue;
       const warning = `No minion of the master ${master} has followed the refresh for generation ${generation}. Check that the master runs the colonnade engine, and that the minions in "colonnade minion list ${master} --state behind" are up.`;

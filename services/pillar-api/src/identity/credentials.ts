@@ -45,7 +45,9 @@ export async function revokeExpired(
       throw thrown;
     }
   };
-  const expired = (await readCredentials(store, ids)).filter(({ expiresAtMs = nowMs }) => expiresAtMs < nowMs);
+  const expired = (await readCredentials(store, ids)).filter(
+    ({ expiresAtMs = nowMs }) => expiresAtMs < nowMs,
+  );
   return (await Promise.all(expired.map(revoke))).flat();
 }
 

@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { readerRights, type SeenClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 
 export type SignInParts = { estate: Estate; kms: Kms };
 type NewSignIn = { token: string; record: TokenDraft };

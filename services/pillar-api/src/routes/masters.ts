@@ -201,7 +201,13 @@ async function makeRoom(
   master: MasterRecord,
 ): Promise<void> {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
-  const expired = await revokeExpired(estate.store, kms, { principal, call }, master.tokenIds, dateGuard.earliestNowMs());
+  const expired = await revokeExpired(
+    estate.store,
+    kms,
+    { principal, call },
+    master.tokenIds,
+    dateGuard.earliestNowMs(),
+  );
   if (expired.length === 0) return checkRoom(master);
   await changeTokens(estate, actor, master.id, (latest) =>
     latest.tokenIds.filter((id) => !expired.includes(id)),

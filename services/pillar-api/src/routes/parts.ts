@@ -1,5 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { type Call, restartCall } from '@colonnade/contracts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
@@ -20,7 +21,6 @@ import type { Room } from '../service-events/room.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
 
 /** The dependencies of the routes. Each group of routes takes the ones it needs. */
 export type Parts = SignInSetup & {

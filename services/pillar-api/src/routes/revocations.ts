@@ -14,7 +14,14 @@ import type { Parts } from './parts.ts';
 import { viewRevocation, viewToken } from './views.ts';
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
-export function revocationRoutes({ estate, kms, oidc, signInSettings, config, dateGuard }: Parts): readonly Route[] {
+export function revocationRoutes({
+  estate,
+  kms,
+  oidc,
+  signInSettings,
+  config,
+  dateGuard,
+}: Parts): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body, call }) => {
       if (oidc === undefined && signInSettings === undefined) {
@@ -41,7 +48,10 @@ export function revocationRoutes({ estate, kms, oidc, signInSettings, config, da
           reason: `its author${person === undefined ? "'s token" : ''} was revoked`,
           isAffected: person?.owns ?? ((holder) => holder.jti === jti),
         },
-        [...records.map((one) => putOf(one, tokens)), ...deletionsOfExpired(others, dateGuard.trustedNowMs() ?? 0)],
+        [
+          ...records.map((one) => putOf(one, tokens)),
+          ...deletionsOfExpired(others, dateGuard.trustedNowMs() ?? 0),
+        ],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
       const api_tokens = person?.apiTokens.filter((one) => isLive(one, nowMs)).map(viewToken);

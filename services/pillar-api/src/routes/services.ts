@@ -162,7 +162,13 @@ async function makeRoom(
   service: ServiceRecord,
 ): Promise<void> {
   if (service.enrolmentIds.length < LIMITS.enrolmentsPerService) return;
-  const expired = await revokeExpired(estate.store, kms, caller, service.enrolmentIds, dateGuard.earliestNowMs());
+  const expired = await revokeExpired(
+    estate.store,
+    kms,
+    caller,
+    service.enrolmentIds,
+    dateGuard.earliestNowMs(),
+  );
   if (expired.length === 0) return checkRoom(service);
   await changeEnrolments(estate, caller.principal, service.id, (latest) =>
     latest.enrolmentIds.filter((id) => !expired.includes(id)),

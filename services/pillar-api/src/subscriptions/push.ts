@@ -6,7 +6,13 @@ import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inAttemptSpan } from './trace.ts';
 import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
-import { isMisdated, isPaused, readWebhookState, type WebhookState, writeWebhookState } from './webhook-state.ts';
+import {
+  isMisdated,
+  isPaused,
+  readWebhookState,
+  type WebhookState,
+  writeWebhookState,
+} from './webhook-state.ts';
 
 export type PushParts = {
   key: string;

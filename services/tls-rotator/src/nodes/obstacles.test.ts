@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 import type { NodeInspection } from './look.ts';
 import { findObstacle } from './obstacles.ts';
-import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('a node needs an operator only if it stays down', (t) => {
   mockClocks(t);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 import { doneResult, type RollJob } from './plan-node.ts';
 import { createSettledGuard } from './settled.ts';
-import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 
 test('a pass between resyncs skips the nodes without delaying their next inspection', async (t) => {
   mockClocks(t);
