@@ -76,10 +76,11 @@ async function untilWarned(line: RegExp): Promise<void> {
 }
 
 async function untilKeysRotate(): Promise<void> {
-  for (const key of ['identity', 'pillars'])
-    await until(`a new version of ${key}`, async () =>
-      (await list<{ created_at: string }>(`/keys/${key}/versions`)).some((one) => isNow(one.created_at)),
-    );
+  await until('new versions of both keys', async () => {
+    const versions = await list<{ kid: string; created_at: string }>('/keys');
+    const made = versions.filter((one) => isNow(one.created_at));
+    return ['identity', 'pillars'].every((key) => made.some(({ kid }) => kid.startsWith(key)));
+  });
 }
 
 async function passTime(ms: number): Promise<void> {
@@ -148,10 +149,12 @@ test('after a start under a later date, nothing is deleted until the services ha
   const auditFile = path.join(dir, 'audit', `audit-${stamp}.log.gz`);
   const revocation = path.join(dir, 'kms', 'revoked', 'a'.repeat(16));
   const generation = await until('a generation', async () => (await listGenerations()).find(isNow));
+  const versions = `/pillars/${pids.get('daily')}/versions`;
+  const [first] = await list<{ tick: number }>(versions);
   const findKept = async () => ({
     auditFile: existsSync(auditFile),
     generation: (await listGenerations()).includes(generation),
-    version: (await api().send('GET', `/pillars/${pids.get('daily')}/versions/1`)).status === 200,
+    version: (await api().send('GET', `${versions}/${first?.tick}`)).status === 200,
   });
   await restart(async () => {
     await writeFile(auditFile, gzipSync(''));

@@ -115,8 +115,9 @@ export function createGenerator(
     const startedMs = performance.now();
     last = await runPass(findAllSlots(store), parts, round, futureDueMs);
     lastAtMs = performance.now();
-    // The limit matters if the process was frozen during the pass.
-    restUntilMs = lastAtMs + Math.min(REST_FACTOR * (lastAtMs - startedMs - last.makingMs), PERIOD_MS);
+    const searchMs = lastAtMs - startedMs - last.makingMs;
+    // A search that took this long was frozen, not busy.
+    restUntilMs = searchMs > PERIOD_MS ? 0 : lastAtMs + REST_FACTOR * searchMs;
     failedPasses = last.isUnfinished ? failedPasses + 1 : 0;
     askAt(last.nextMs);
     if (last.isUnfinished) againAtMs = Math.min(againAtMs, lastAtMs + backoffMs(failedPasses, RETRY));
