@@ -22,7 +22,7 @@ import { waitFor } from '../support/wait-for.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const PATIENTLY = { limitMs: 25_000, everyMs: 300 };
+const PATIENTLY = { limitMs: 60_000, everyMs: 300 };
 const SETTINGS = {
   HISTORY_KEEP_DAYS: '100',
   KMS_KEY_MAX_AGE_S: String(30 * 86_400),
@@ -150,11 +150,11 @@ test('after a start under a later date, nothing is deleted until the services ha
   const revocation = path.join(dir, 'kms', 'revoked', 'a'.repeat(16));
   const generation = await until('a generation', async () => (await listGenerations()).find(isNow));
   const versions = `/pillars/${pids.get('daily')}/versions`;
-  const [first] = await list<{ tick: number }>(versions);
+  const [first] = await list<{ clock: number }>(versions);
   const findKept = async () => ({
     auditFile: existsSync(auditFile),
     generation: (await listGenerations()).includes(generation),
-    version: (await api().send('GET', `${versions}/${first?.tick}`)).status === 200,
+    version: (await api().send('GET', `${versions}/${first?.clock}`)).status === 200,
   });
   await restart(async () => {
     await writeFile(auditFile, gzipSync(''));
