@@ -4,6 +4,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import { startExchange } from './exchange.ts';
 import { holdLastingPorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
@@ -285,16 +286,15 @@ async function provisionWithRetries(
   const tell = createProgressReporter((seconds) =>
     report(`nats-server is not ready after ${seconds} s: ${why}; its log: ${nats.logFile}`),
   );
-  for (;;) {
-    try {
-      return await provision(nats, secrets, options);
-    } catch (error) {
-      if (!(error instanceof ColonnadeError) || !error.retryable || hasEnded()) throw error;
-      why = error.message;
-      tell();
-      await delay(25);
-    }
-  }
+  const isTransient = (error: unknown): boolean =>
+    error instanceof ColonnadeError && error.retryable && !hasEnded();
+  const onFailure = ({ message }: Error): void => {
+    why = message;
+    tell();
+  };
+  await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () =>
+    provision(nats, secrets, options),
+  );
 }
 
 /** Creates the streams as `provisioner`, the only user allowed to do so. */

@@ -14,6 +14,7 @@ import {
   zDeadLetter,
   zServiceEvent,
 } from '@colonnade/contracts';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
@@ -34,6 +35,7 @@ type Deps = {
   retries: EventRetries;
   runner: Pick<Runner, 'run'>;
   telemetry: Telemetry;
+  dateGuard: DateGuard;
 };
 
 export function eventRetryInMs(tries: number): number {
@@ -92,7 +94,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
       if (one.isAsked) await publishLetter(one, event, undefined, deps.bus);
       return retries.drop(one.run);
     }
-    if (one.ageMs < forMs) {
+    if (one.ageMs < forMs || deps.dateGuard.trustedNowMs() === undefined) {
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
     await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);

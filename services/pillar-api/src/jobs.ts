@@ -3,6 +3,7 @@
 import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
@@ -52,6 +53,7 @@ export type JobParts = {
   config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs' | 'apiRole'>;
   store: EstateStore;
   estate: Estate;
+  dateGuard: DateGuard;
   memberships: MembershipRepair;
   relay: Relay;
   taskStates: TaskStates;
@@ -139,7 +141,9 @@ export function estateJobs(
   } satisfies JobTable;
 }
 
-export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate'>) {
+export function upkeepJobs(
+  parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
+) {
   const { config, store, retention, rewrap, events } = parts;
   const leases = leasesOf(store, config);
   return {
@@ -163,18 +167,19 @@ export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewr
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.signIns,
-      run: () => sweepSignIns(store),
+      run: () => sweepSignIns(store, parts.dateGuard),
       logFailure: (error) => events.jobFailed('sweepSignIns', error),
     },
     closeExpiredProposals: {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
-      run: () => closeExpired(parts.estate),
+      run: () => closeExpired(parts.estate, parts.dateGuard),
       logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
       everyMs: 60_000,
+      when: () => parts.dateGuard.trustedNowMs() !== undefined,
       run: () => sweepImports(store, events),
       logFailure: (error) => events.jobFailed('sweepImports', error),
     },

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
+import { mockClocks } from '../../../test/support/mock-clocks.ts';
 import type { Estate } from '../src/estate/estate.ts';
 import type { Change } from '../src/estate/pipeline-types.ts';
 import { createMembershipRepair } from '../src/minions/membership/repair.ts';
@@ -16,7 +17,7 @@ function rule(id: string, site: string | undefined): Mutation {
 
 /** `a` is in Frankfurt, and the others are in Amsterdam. */
 async function openRepair(t: TestContext) {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   const { store, write, [Symbol.asyncDispose]: close } = await openEstate();
   t.after(close);
   await write([listEnvs([], 'absent'), place('db', undefined, 'absent'), place('web', undefined, 'absent')]);

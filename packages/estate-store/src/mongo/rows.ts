@@ -1,3 +1,4 @@
+import { DATE_LIMITS } from '@colonnade/contracts/basics';
 import { canonicalText } from '@colonnade/value';
 import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
 import type { PillarRecord } from '../records/pillars.ts';
@@ -353,9 +354,13 @@ export function createRows(tables: Tables, within: object) {
       return found === null ? undefined : toNumber(found.tick);
     },
     async noteTokenUse(id, atMs) {
-      // $max also works on null, which MongoDB sorts before any date.
-      const change = { $max: { last_used_at: new Date(atMs) } };
-      await tables.tokens.updateOne({ _id: id }, change, { ...within, hint: INDEX.id });
+      // A time far ahead came from a wrong date, and is replaced.
+      const newer = { $gte: new Date(atMs), $lte: new Date(atMs + DATE_LIMITS.jumpMs) };
+      const change = { $set: { last_used_at: new Date(atMs) } };
+      await tables.tokens.updateOne({ _id: id, last_used_at: { $not: newer } }, change, {
+        ...within,
+        hint: INDEX.id,
+      });
     },
     /**
      * Filters by value in this process, because the server does not have the canonical text. The server applies all

@@ -4,6 +4,7 @@ import { type KnownStretches, namesOf } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
@@ -56,7 +57,7 @@ function watchLock(lock: FileLock): Hold {
 /** Writes every record to the log file exactly once, in stream order. Only one replica writes at a time. */
 export function createFileBackend(
   options: FileBackendOptions,
-  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void },
+  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void; dateGuard?: DateGuard | undefined },
 ): LogBackend {
   const { bus, telemetry, wakePruning } = deps;
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
@@ -75,6 +76,7 @@ export function createFileBackend(
     inTurn: persister.inTurn,
     isLocked: () => lead?.isHeld() === true,
     wakePruning,
+    dateGuard: deps.dateGuard,
   });
   const takeBatch = createBatchTaker(options, {
     bus,

@@ -3,6 +3,7 @@ import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/con
 import { createTaskView, type TaskView } from '@colonnade/identity';
 import type { Keys, State } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
@@ -34,13 +35,14 @@ export async function openWorkloadState(
   config: KmsConfig,
   { root, oldRoot }: ConfiguredRoots,
   state: State,
+  dateGuard: DateGuard,
 ): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
       ? undefined
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  const enrolments = await openEnrolments(state, Date.now);
+  const enrolments = await openEnrolments(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
   return { keyring, rsaKeys, enrolments, hostKeys: openHostKeys(state, enrolments) };
 }

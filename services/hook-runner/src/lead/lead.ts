@@ -2,7 +2,6 @@ import { addAbortListener } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import type { OwnVitals } from '@colonnade/contracts';
 import {
@@ -14,7 +13,9 @@ import {
   untilAborted,
   watchHold,
 } from '@colonnade/service-kit';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { Fitness } from '@colonnade/service-kit/fitness';
+import { poll } from '@colonnade/service-kit/retry';
 import type { HookRunnerConfig } from '../config.ts';
 import { endGroup, processBirth } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
@@ -43,6 +44,7 @@ export type LeadParts = {
   bus: Bus;
   telemetry: Telemetry;
   fitness: Pick<Fitness, 'standsDown' | 'nextChange'>;
+  dateGuard: DateWatch;
   readStandbyVitals(): Promise<OwnVitals>;
   /** Reports whether this runner leads or could take over now. */
   noteCanLead(canLead: boolean): void;
@@ -70,7 +72,12 @@ export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
-  using lead = openLead(path.join(config.stateDir, 'hooks.sqlite'), lock, () => lease?.isHeld() !== false);
+  using lead = openLead(
+    path.join(config.stateDir, 'hooks.sqlite'),
+    lock,
+    parts.dateGuard,
+    () => lease?.isHeld() !== false,
+  );
   const { store } = lead;
   if (config.historyCopy) store.lineage.noteOpened();
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
@@ -128,10 +135,12 @@ function nameLock(file: string): string {
 function openLead(
   file: string,
   lock: FileLock,
+  dateGuard: DateWatch,
   isLeased: () => boolean,
 ): Disposable & Lead & Pick<Hold, 'giveUp'> {
   let hold: Hold | undefined;
   const store = openRunStore(file, {
+    dateGuard,
     isHeld: () => hold?.isHeld() === true,
     onLost: () => hold?.giveUp(),
   });
@@ -173,8 +182,7 @@ async function endOrphans(store: RunStore, graceMs: number, telemetry: Telemetry
   await Promise.all(
     orphans.map(async ({ pid, birth }) => {
       await endGroup(pid, graceMs);
-      const deadline = performance.now() + DYING_MS;
-      while (processBirth(pid) === birth && performance.now() < deadline) await sleep(DYING_LOOK_MS);
+      await poll({ limitMs: DYING_MS, pause: DYING_LOOK_MS }, () => processBirth(pid) !== birth);
       telemetry.orphanEnded(pid);
     }),
   );

@@ -1,5 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { HookRunnerConfig } from '../config.ts';
 import { forEachAtOnce } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
@@ -17,6 +18,7 @@ type Parts = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'refreshKeepMs'>;
   bus: Bus;
   store: RunStore;
+  dateGuard: DateWatch;
   telemetry: Telemetry;
 };
 
@@ -72,8 +74,8 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
 }
 
 /** Rebuilds the refresh queue, whose files were on the previous leader's host. */
-async function requeueRefreshes({ config, store }: Parts): Promise<void> {
-  const since = new Date(Date.now() - config.refreshKeepMs).toISOString();
+async function requeueRefreshes({ config, store, dateGuard }: Parts): Promise<void> {
+  const since = new Date(dateGuard.earliestNowMs() - config.refreshKeepMs).toISOString();
   for (const { id, updated } of store.generations.unrefreshed(since))
     await queueRefresh(config.stateDir, id, updated);
 }

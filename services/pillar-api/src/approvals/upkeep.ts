@@ -1,5 +1,6 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
 import type { EstateStore } from '@colonnade/estate-store';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../estate/estate.ts';
 import { type Closing, readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
@@ -27,9 +28,11 @@ export async function close(
  * Closes expired proposals, which drops their values.
  * @throws ColonnadeError if the store fails
  */
-export async function closeExpired(parts: Parts): Promise<void> {
+export async function closeExpired(parts: Parts, dateGuard: DateGuard): Promise<void> {
+  const nowMs = dateGuard.trustedNowMs();
+  if (nowMs === undefined) return;
   for (const proposal of await readOpenProposals(parts.store))
-    if (proposal.expiresAtMs <= Date.now()) await close(parts, proposal, SELF, 'it expired');
+    if (proposal.expiresAtMs <= nowMs) await close(parts, proposal, SELF, 'it expired');
 }
 
 /**

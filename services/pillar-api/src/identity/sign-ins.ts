@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { readerRights, type SeenClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -140,8 +141,10 @@ export async function forgetSignIns(
 /** @throws ColonnadeError if the store fails */
 export async function sweepSignIns(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
+  dateGuard: DateGuard,
 ): Promise<'more' | undefined> {
-  const atMs = Date.now();
+  const atMs = dateGuard.trustedNowMs();
+  if (atMs === undefined) return undefined;
   const mutations = deletionsOfExpired((await store.listTokens()).filter(isSignIn), atMs);
   if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });

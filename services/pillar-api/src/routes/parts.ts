@@ -1,5 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { type Call, restartCall } from '@colonnade/contracts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
@@ -25,6 +26,7 @@ import type { Events } from '../telemetry.ts';
 export type Parts = SignInSetup & {
   estate: Estate;
   kms: Kms;
+  dateGuard: DateWatch;
   bus: Pick<
     Bus,
     | 'request'

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
 import type { NodeInspection } from './look.ts';
 import { findObstacle } from './obstacles.ts';
 
 test('a node needs an operator only if it stays down', (t) => {
-  t.mock.timers.enable({ apis: ['Date'] });
+  mockClocks(t);
   const downSince = new Map<string, number>();
   const reasons = [false, false, false, true, false].map((ready) => {
     t.mock.timers.tick(200_000);

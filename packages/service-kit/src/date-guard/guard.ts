@@ -1,0 +1,83 @@
+import { ColonnadeError, DATE_LIMITS, type DateJump } from '@colonnade/contracts';
+import { startJob } from '../jobs/job.ts';
+import type { Logger } from '../telemetry.ts';
+import type { DateMemory } from './memory.ts';
+import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './rule.ts';
+
+/** Keeps a wrong date from deleting anything. */
+export type DateGuard = {
+  /**
+   * Returns the time to judge ages by, or undefined until the date has held for a day after a jump. Use this result
+   * instead of `Date.now()`, which may jump in the middle of a long deletion.
+   */
+  trustedNowMs(): number | undefined;
+};
+
+export type DateWatch = DateGuard & {
+  /** Returns the date without any recent jump ahead. It suits the rare work that can't wait, such as making room. */
+  earliestNowMs(): number;
+  /** Whether the date is behind the last trusted one. Correcting a recent jump ahead doesn't count. */
+  isSetBack(): boolean;
+};
+
+export type RunningDateGuard = DateWatch & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
+
+const LOOK_EVERY_MS = 5000;
+/** A restart forgets up to this much of the time that has been waited. */
+const SAVE_EVERY_MS = 600_000;
+
+/** @throws ColonnadeError if the memory is in a store that is unavailable */
+export async function startDateGuard(
+  memory: DateMemory,
+  logger: Pick<Logger, 'warn'>,
+): Promise<RunningDateGuard> {
+  const line = await memory.read().catch((err: unknown) => {
+    if (err instanceof ColonnadeError) throw err;
+    logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
+  });
+  const look = followDate(parseMark(line ?? ''));
+  let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
+  const job = startJob({
+    everyMs: LOOK_EVERY_MS,
+    async run() {
+      const mark = look();
+      const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
+      if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_EVERY_MS) return;
+      await memory.write(formatMark(mark));
+      saved = mark;
+      if (hasChanged && mark.jump)
+        logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
+    },
+    logFailure: (err) => logger.warn({ err }, 'the date could not be saved for the next start'),
+    logsOnce: true,
+  });
+  await job.idle();
+  return {
+    trustedNowMs() {
+      const { seenMs, jump } = look();
+      return jump === undefined ? seenMs : undefined;
+    },
+    earliestNowMs() {
+      const { seenMs, jump } = look();
+      return seenMs - Math.max(0, jump?.net_ms ?? 0);
+    },
+    isSetBack: () => (look().jump?.net_ms ?? 0) < -DATE_LIMITS.jumpMs,
+    vitals() {
+      const { jump } = look();
+      return jump === undefined ? {} : { date_jump: jump };
+    },
+    [Symbol.asyncDispose]: job.stop,
+  };
+}
+
+/** Returns a function that reads both clocks and updates the mark. */
+function followDate(earlier: DateMark | undefined): () => DateMark {
+  let mark = resumeMark(earlier ?? { seenMs: Date.now() }, Date.now());
+  let lookedAtMs = Math.round(performance.now());
+  return () => {
+    const atMs = Math.round(performance.now());
+    mark = advanceMark(mark, Date.now(), atMs - lookedAtMs);
+    lookedAtMs = atMs;
+    return mark;
+  };
+}

@@ -1,0 +1,26 @@
+import { mkdir, readFile, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { ignoreMissing } from '../ignore-missing.ts';
+import { replaceFile } from '../replace-file.ts';
+
+/** Keeps one short line across restarts. Several processes may share it. */
+export type DateMemory = {
+  read(): Promise<string | undefined>;
+  write(line: string): Promise<void>;
+};
+
+/** @param witness a file whose last change dates a folder that an earlier release wrote */
+export function rememberInFolder(dir: string, witness?: string): DateMemory {
+  const file = path.join(dir, '.last-date');
+  return {
+    async read() {
+      const line = await readFile(file, 'utf8').catch(ignoreMissing);
+      if (line !== undefined || witness === undefined) return line;
+      return (await stat(witness).catch(ignoreMissing))?.mtimeMs.toFixed();
+    },
+    async write(line) {
+      await mkdir(dir, { recursive: true, mode: 0o700 });
+      await replaceFile(file, `${line}\n`, { mode: 0o600 });
+    },
+  };
+}
