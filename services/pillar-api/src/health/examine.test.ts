@@ -175,3 +175,17 @@ test('the latest pass over the generated values counts, whichever replica made i
   assert.deepEqual(await titlesIfFailed(1000), ['2 generated values of db cannot be created']);
   assert.deepEqual(await titlesIfFailed(9000), []);
 });
+
+test('the limits of the whole installation warn before they refuse anything', async () => {
+  const examineAt = async (share: number) => {
+    const state = { name: 'KMS_STATE', bytes: share * 2_800_000, maxBytes: 2 ** 23, behind: [] };
+    const signIns = Array(Math.round(share * 3000)).fill({ id: 'a', parentId: 'b' });
+    const store = { countSchemas: async () => share * 1000, listTokens: async () => signIns };
+    return String((await examine({ survey: { streams: [state] }, store })).warnings);
+  };
+  assert.doesNotMatch(await examineAt(0.75), /of its/u);
+  assert.match(
+    await examineAt(0.85),
+    /850 of its 1000 schemas.*2550 of its 3000 sign-ins.*1743 of its 2048 KiB.*TOKENS_KEEP_DAYS/u,
+  );
+});
