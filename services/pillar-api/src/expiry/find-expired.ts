@@ -1,0 +1,60 @@
+import type { ApiTokenRecord } from '@colonnade/estate-store';
+import { authorsOf } from '../approvals/proposal.ts';
+import { isEnded, isSignIn } from '../auth/api-token.ts';
+import { holderOf } from '../auth/person.ts';
+import { isRevocation } from '../auth/revocations.ts';
+import { type Estate, everyRow } from '../estate/estate.ts';
+import { minionPath } from '../estate/estate-events.ts';
+import type { Write } from '../estate/pipeline-types.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
+import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
+import { draftTaskDeletion } from '../tasks/delete-task.ts';
+
+/** A record's deletion, and its names in the audit log. */
+export type Expired = { resource: string; name: string; path: string; deletion: Write };
+export type FindExpired = (estate: Estate, beforeMs: number) => AsyncIterable<Expired>;
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+export async function* findOldTasks(estate: Estate, beforeMs: number): AsyncIterable<Expired> {
+  for await (const task of everyRow((page) => estate.store.listTasks({}, page))) {
+    if ((task.endedAtMs ?? task.expiresAtMs ?? NEVER) >= beforeMs) continue;
+    const path = `/tasks/${encodeURIComponent(task.id)}`;
+    yield { resource: 'tasks', name: task.id, path, deletion: await draftTaskDeletion(estate, task) };
+  }
+}
+
+export async function* findOldPending({ store }: Estate, beforeMs: number): AsyncIterable<Expired> {
+  for await (const one of everyRow((page) => store.listInventories({ accepted: false }, page))) {
+    if (one.receivedAtMs >= beforeMs) continue;
+    const path = `${minionPath(one)}/inventory`;
+    yield { resource: 'inventories', name: one.id, path, deletion: draftInventoryDeletion(one) };
+  }
+}
+
+export async function* findOldTokens({ store }: Estate, beforeMs: number): AsyncIterable<Expired> {
+  const tokens = (await store.listTokens()).filter((one) => !isSignIn(one) && !isRevocation(one));
+  const needed = await findNeededTokens(store, tokens);
+  for (const token of tokens) {
+    const { id, tick: expect, expiresAtMs = NEVER, lastUsedAtMs = 0 } = token;
+    // An ended token marks a retired bootstrap token, or a deletion that crypto-kms has yet to hear of.
+    if (Math.max(expiresAtMs, lastUsedAtMs) >= beforeMs || isEnded(token) || needed.has(id)) continue;
+    const mutations = [{ kind: 'token.delete', id, expect }] as const;
+    yield { resource: 'tokens', name: id, path: `/tokens/${id}`, deletion: { mutations } };
+  }
+}
+
+/**
+ * Revoking a person follows each token to those that it created, so no link of that chain may go missing. Deleting a
+ * token would also void its open proposals and approvals.
+ */
+async function findNeededTokens(
+  store: Estate['store'],
+  tokens: readonly ApiTokenRecord[],
+): Promise<Set<string>> {
+  const makers = tokens.flatMap((token) => holderOf(token).tokens.slice(1));
+  const reviewers = (await readOpenProposals(store))
+    .flatMap((proposal) => [...authorsOf(proposal), ...proposal.approvals.map(({ person }) => person)])
+    .flatMap((person) => person.tokens);
+  return new Set([...makers, ...reviewers].map(({ id }) => id));
+}
