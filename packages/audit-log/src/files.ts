@@ -54,8 +54,12 @@ export function nextStamp(existing: readonly Rotated[], nowMs: number): string {
   const last = existing.at(-1)?.stamp;
   const now = render(nowMs);
   if (last === undefined || now > last) return now;
-  const [day = '', time = ''] = last.split('T');
-  return render(Date.parse(`${day}T${time.replaceAll('-', ':')}Z`) + 1);
+  return render(timeOfStamp(last) + 1);
+}
+
+export function timeOfStamp(stamp: string): number {
+  const [day = '', time = ''] = stamp.split('T');
+  return Date.parse(`${day}T${time.replaceAll('-', ':')}Z`);
 }
 
 /** A log file and its journal. Either may be missing. */

@@ -2,7 +2,7 @@ export {
   type FileNames,
   listReadable,
   namesOf,
-  nextStamp,
+  nextStamp, timeOfStamp,
   openJournal,
   type Rotated,
   readRawLines,

@@ -1,4 +1,6 @@
-import { readFile, stat } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { text as readText } from 'node:stream/consumers';
 import type { BusUser } from '@colonnade/contracts';
 import { type ProgramName, programOf } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
@@ -68,7 +70,7 @@ async function askHealth(url: string): Promise<string | undefined> {
 
 /** Returns the URL from the ready line after byte `from` of the log, or undefined if there is no such line yet. */
 async function readReadyUrl(logFile: string, from: number): Promise<string | undefined> {
-  const text = (await readFile(logFile)).subarray(from).toString('utf8');
+  const text = await readText(createReadStream(logFile, { start: from }));
   for (const line of text.split('\n')) {
     if (!line.includes('"msg":"ready"')) continue;
     const match = /"url":"([^"]+)"/u.exec(line);

@@ -22,6 +22,7 @@ import { createStdoutBackend } from './backends/stdout.ts';
 import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts';
 import { createBacklogWatch } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
+import { readShortfall } from './file/shortfall.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
@@ -59,6 +60,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const readVitals = withReadiness(health, async () => ({
     ...(await readOfHost()),
     webhook_records: await telemetry.countWebhookRecords(),
+    ...(await readShortfall(config)),
   }));
   // Standing down moves only the searches, because a sink on another host writes another log.
   const fitness = started.use(

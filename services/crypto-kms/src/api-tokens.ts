@@ -11,7 +11,7 @@ import {
   READER_RIGHTS,
   zScope,
 } from '@colonnade/contracts';
-import type { State } from '@colonnade/keyring';
+import { removeExpired, type State } from '@colonnade/keyring';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
 
@@ -51,6 +51,8 @@ export type Readers = {
   hasAdmin(nowMs: number): Promise<boolean>;
   /** @returns false if there was no such token */
   remove(tokenId: string): Promise<boolean>;
+  /** Removes the tokens that expired before a time, except the entries that keep a bootstrap token from returning. */
+  removeExpired(beforeMs: number): Promise<void>;
   /** Permanently deletes every bootstrap token. */
   retireBootstrap(): Promise<void>;
 };
@@ -96,6 +98,12 @@ export async function openReaders(state: State): Promise<Readers> {
       if (known.origin === 'api') return state.remove(fileOf(tokenId));
       await state.replace(fileOf(tokenId), zReader, { ...known, deleted: true });
       return true;
+    },
+    async removeExpired(beforeMs) {
+      await state.refresh();
+      const isOld = ({ origin, deleted, expires_at_ms: endMs }: Reader) =>
+        origin === 'api' && !deleted && endMs !== null && endMs < beforeMs;
+      await removeExpired(state, dir, zReader, isOld);
     },
     async retireBootstrap() {
       await state.refresh();

@@ -1,7 +1,9 @@
 // The background jobs of crypto-kms. See packages/service-kit/README.md for the fields.
 import { toColonnadeError } from '@colonnade/contracts';
 import type { TaskView } from '@colonnade/identity';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
+import type { Readers } from './api-tokens.ts';
 import { type KmsConfig, keyPollMs } from './config.ts';
 import type { RootKeyCheck } from './keyring/root-key-check.ts';
 import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
@@ -18,6 +20,21 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
       run: tasks.refresh,
       countFailure: telemetry.countTaskStatesFault,
       logFailure: telemetry.taskStatesFault,
+    },
+  } satisfies JobTable;
+}
+
+/** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
+export function tokenJobs({ tokensKeepDays: days }: KmsConfig, { readers, dateGuard }: { readers: Readers; dateGuard: DateGuard }, telemetry: Telemetry) {
+  return {
+    deleteOldTokens: {
+      everyMs: 3_600_000,
+      async run() {
+        const nowMs = dateGuard.trustedNowMs();
+        if (days !== undefined && nowMs !== undefined) await readers.removeExpired(nowMs - days * 86_400_000);
+      },
+      backoff: { firstMs: 1000, maxMs: 600_000 },
+      logFailure: telemetry.oldTokensFault,
     },
   } satisfies JobTable;
 }

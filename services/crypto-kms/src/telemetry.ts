@@ -98,6 +98,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     countTaskStatesFault: () => taskFaults.inc(),
     taskStatesFault: (thrown: unknown) =>
       logger.warn({ err: thrown }, 'the list of active tasks cannot be read'),
+    oldTokensFault: (thrown: unknown) => logger.warn({ err: thrown }, 'expired API tokens cannot be deleted'),
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
         { seconds, least: PREPUBLISH_LEAST_S },

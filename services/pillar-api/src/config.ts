@@ -162,6 +162,15 @@ export const settings = {
     default: '3600000',
     help: 'Milliseconds between runs that remove old versions. With 0, they run only on request',
   }),
+  tasksKeepDays: optionalSetting('TASKS_KEEP_DAYS', wholeNumber({ min: 1 }), {
+    help: 'Days to keep a task and its pillars after it ends or expires. Unset: forever',
+  }),
+  tokensKeepDays: optionalSetting('TOKENS_KEEP_DAYS', wholeNumber({ min: 1 }), {
+    help: 'Days to keep an expired API token. Set it for crypto-kms too. Unset: forever',
+  }),
+  pendingMinionsKeepDays: optionalSetting('PENDING_MINIONS_KEEP_DAYS', wholeNumber({ min: 1 }), {
+    help: 'Days to keep a pending minion after its last inventory. Unset: forever',
+  }),
   rewrapPerSecond: setting('REWRAP_PER_SECOND', wholeNumber({ min: 1 }), {
     default: '1000',
     help: 'Maximum number of secrets that a rewrap re-encrypts per second',

@@ -1,10 +1,11 @@
 // The background jobs of pillar-api. packages/service-kit/README.md explains the fields.
 
+import type { Auditor } from '@colonnade/audit';
 import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import type { JobTable } from '@colonnade/service-kit/jobs';
+import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import { closeExpired } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
@@ -12,6 +13,8 @@ import type { Estate } from './estate/estate.ts';
 import type { Changes } from './estate/live-feed/changes.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
+import { deleteExpired } from './expiry/delete-expired.ts';
+import { type FindExpired, findOldPending, findOldTasks, findOldTokens } from './expiry/find-expired.ts';
 import type { Generator } from './generated/generator.ts';
 import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
@@ -64,6 +67,7 @@ export type JobParts = {
   subscriptions: Subscriptions;
   room: Room;
   denials: DenialLimit;
+  auditor: Auditor;
   examine: Examine;
   evidence: StateEvidence;
   events: Events;
@@ -78,6 +82,7 @@ type Needs<Name extends keyof JobParts> = Pick<JobParts, Name>;
 export type JobName =
   | keyof ReturnType<typeof estateJobs>
   | keyof ReturnType<typeof upkeepJobs>
+  | keyof ReturnType<typeof expiryJobs>
   | keyof ReturnType<typeof identityJobs>
   | keyof ReturnType<typeof httpJobs>
   | keyof ReturnType<typeof healthJobs>
@@ -180,6 +185,25 @@ export function upkeepJobs(parts: Needs<'config' | 'store' | 'retention' | 'rewr
       run: () => sweepImports(store, events),
       logFailure: (error) => events.jobFailed('sweepImports', error),
     },
+  } satisfies JobTable;
+}
+
+/** Every process runs these without a lease, because the store rejects a second deletion. */
+export function expiryJobs(config: PillarApiConfig, parts: Needs<'estate' | 'auditor' | 'dateGuard' | 'events'>) {
+  const keep = (days: number | undefined, find: FindExpired): Job => ({
+    everyMs: 3_600_000,
+    async run({ signal }) {
+      const nowMs = parts.dateGuard.trustedNowMs();
+      if (days === undefined || nowMs === undefined) return;
+      await deleteExpired(parts, find(parts.estate, nowMs - days * 86_400_000), signal);
+    },
+    backoff: { firstMs: 1000, maxMs: 600_000 },
+    logFailure: (error) => parts.events.jobFailed('deleteExpired', error),
+  });
+  return {
+    deleteOldTasks: keep(config.tasksKeepDays, findOldTasks),
+    deleteOldTokens: keep(config.tokensKeepDays, findOldTokens),
+    deleteOldPendingMinions: keep(config.pendingMinionsKeepDays, findOldPending),
   } satisfies JobTable;
 }
 

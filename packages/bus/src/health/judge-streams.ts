@@ -41,7 +41,7 @@ const WHEN_FULL: Readonly<Record<string, string>> = {
   [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${adviseMoreSpace('events')}`,
   [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${adviseMoreSpace('service_events')}`,
   [TASK_STATES_STREAM]:
-    'When it is full, new tasks get no identity. Delete the tasks that you no longer need.',
+    'When it is full, new tasks get no identity. End abandoned tasks with "colonnade task state ID cancelled", which frees their space an hour later, and create new ones with --expires-in.',
   [KMS_STATE_STREAM]:
     'When it is full, crypto-kms cannot change its keys. Destroy key versions that no value uses.',
   [KMS_USED_STREAM]:

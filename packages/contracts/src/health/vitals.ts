@@ -46,6 +46,10 @@ export const zVitals = z.object({
   api_role: z.string().optional(),
   /** Sent only by audit-sink, since 0.5.0: the records that its webhook has accepted since the process started. */
   webhook_records: zAmount.optional(),
+  /** Sent only by audit-sink, after 0.5.0, if its log will cover fewer days than AUDIT_LOG_MAXAGE. */
+  audit_shortfall: z
+    .object({ days: zAmount, wanted_days: zAmount, needed_files: zAmount, needed_gib: zAmount })
+    .optional(),
   /** The failing checks of a process that is not ready, and how long each has been failing. */
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */

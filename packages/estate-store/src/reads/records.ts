@@ -66,6 +66,7 @@ export function createRecordReads(read: Read) {
     getService: (id: string) => read((rows) => rows.get('services', id)),
     listServices: (ask: PageRequest) => page('services', {}, ask),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
+    countSchemas: () => read((rows) => rows.count('schemas', {}, COUNT_MAX)),
     listSchemas: (ask: PageRequest) => page('schemas', {}, ask),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),

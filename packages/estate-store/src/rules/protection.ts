@@ -23,8 +23,8 @@ export type Pass = { id: string; tick: number; only?: readonly Routine[] };
 export type Clearance = {
   passes?: readonly Pass[];
   /**
-   * Set if no user decided on the change: a minion's first registration, a rule-based membership, or generating a value
-   * that is missing or due for rotation.
+   * Set if no user decided on the change: a minion's first registration, a rule-based membership, retention, or
+   * generating a value that is missing or due for rotation.
    */
   isAutomatic?: boolean;
   /** A dry run. The write is always rolled back, and throws a `HeldError` unless it fails for another reason. */

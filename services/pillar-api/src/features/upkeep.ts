@@ -1,6 +1,6 @@
 import { removeEnded } from '../approvals/upkeep.ts';
 import { createRetention } from '../estate/retention.ts';
-import { leasesOf, upkeepJobs } from '../jobs.ts';
+import { expiryJobs, leasesOf, upkeepJobs } from '../jobs.ts';
 import { createRewrap } from '../secrets/rewrap/worker.ts';
 import type { Base } from './base.ts';
 import type { EstateFeature } from './estate.ts';
@@ -29,5 +29,6 @@ export function addUpkeep(base: Base, { estate }: EstateFeature) {
     { store, kms, auditor, events, wake: (): void => jobs.wake('rewrapValues') },
   );
   jobs.add(upkeepJobs({ ...base, store: jobStore, estate, retention, rewrap }));
+  jobs.add(expiryJobs(config, { ...base, estate }));
   return { retention, rewrap };
 }

@@ -1,6 +1,9 @@
 import type { Check } from '@colonnade/bus/health-checks';
-import { LIMITS } from '@colonnade/contracts';
-import type { MasterRecord } from '@colonnade/estate-store';
+import { KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
+import type { MasterRecord, ServiceRecord } from '@colonnade/estate-store';
+import { isLive, isSignIn } from '../auth/api-token.ts';
+import { everyRow } from '../estate/estate.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { hasExpired, readCredentials } from '../identity/credentials.ts';
 import type { Seen } from './evidence.ts';
 
@@ -11,16 +14,19 @@ const WARN_SHARE = 0.8;
 export const fillingLimits: Check<Seen> = {
   name: 'limit',
   needs: ['store'],
-  warnsWhen: 'a master has 80% of `MINIONS_PER_MASTER`, or of the valid tokens that it may have',
+  warnsWhen: "80% of a limit is used: a master's minions or tokens, a service's enrollments, schemas, sign-ins or the state of crypto-kms",
   async run(seen) {
     const fills: Fill[] = [];
     for (const master of await seen.store.listMasters())
       fills.push(...(await measureMinions(seen, master)), ...(await measureTokens(seen, master)));
+    for await (const service of everyRow(seen.store.listServices))
+      fills.push(...(await measureEnrollments(seen, service)));
+    fills.push(await measureSchemas(seen), await measureSignIns(seen), measureKmsState(seen));
     return fills
       .filter(({ count, limit }) => count >= WARN_SHARE * limit)
       .map(({ holder, things, count, limit, advice }) => ({
         about: `${things} of ${holder}`,
-        warning: `The master ${holder} has ${count} of its ${limit} ${things}. ${advice}`,
+        warning: `The ${holder} has ${count} of its ${limit} ${things}. ${advice}`,
       }));
   },
 };
@@ -36,7 +42,7 @@ async function measureMinions(
   if (onUnknownMinion === 'refuse') return [];
   const count = await store.countMinions({ master: id });
   const advice = `At the limit, new hosts get no pillar. ${adviseRoom(id)}`;
-  return [{ holder: id, things: 'minions', count, limit: config.minionsPerMaster, advice }];
+  return [{ holder: `master ${id}`, things: 'minions', count, limit: config.minionsPerMaster, advice }];
 }
 
 async function measureTokens({ store }: Seen, master: MasterRecord): Promise<Fill[]> {
@@ -44,5 +50,43 @@ async function measureTokens({ store }: Seen, master: MasterRecord): Promise<Fil
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
   const count = (await readCredentials(store, master.tokenIds)).filter((one) => !hasExpired(one)).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
-  return [{ holder: master.id, things: 'tokens', count, limit, advice }];
+  return [{ holder: `master ${master.id}`, things: 'tokens', count, limit, advice }];
+}
+
+async function measureEnrollments({ store }: Seen, { id, enrolmentIds }: ServiceRecord): Promise<Fill[]> {
+  const limit = LIMITS.enrolmentsPerService;
+  if (enrolmentIds.length < WARN_SHARE * limit) return [];
+  const valid = (await readCredentials(store, enrolmentIds)).filter((one) => !hasExpired(one));
+  const [idlest] = valid
+    .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
+    .sort((a, b) => a.usedAtMs - b.usedAtMs);
+  const advice = idlest
+    ? `One was last seen at ${viewTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
+    : `List them with "colonnade service get ${id}", and delete those of retired hosts with "colonnade service unenrol".`;
+  return [{ holder: `service ${id}`, things: 'enrollments', count: valid.length, limit, advice }];
+}
+
+async function measureSchemas({ store }: Seen): Promise<Fill> {
+  const advice = 'Delete those that you no longer need with "colonnade schema delete".';
+  const count = await store.countSchemas();
+  return { holder: 'estate', things: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
+}
+
+async function measureSignIns({ store }: Seen): Promise<Fill> {
+  const count = (await store.listTokens()).filter((one) => isSignIn(one) && isLive(one, Date.now())).length;
+  const advice = 'Have CI jobs end with "colonnade logout", or lower life_s in the sign-in file.';
+  return { holder: 'installation', things: 'sign-ins', count, limit: LIMITS.signIns, advice };
+}
+
+/** The stream holds one snapshot in base64, which reaches its own limit long before the stream is full. */
+function measureKmsState({ streams }: Seen): Fill {
+  const bytes = 0.75 * (streams.find(({ name }) => name === KMS_STATE_STREAM)?.bytes ?? 0);
+  return {
+    holder: 'state of crypto-kms',
+    things: 'KiB',
+    count: Math.round(bytes / 1024),
+    limit: LIMITS.kmsStateBytes / 1024,
+    advice:
+      'At the limit, new tokens, sign-ins and keys are refused. Set TOKENS_KEEP_DAYS for crypto-kms and pillar-api to delete expired API tokens, or use "colonnade token delete".',
+  };
 }

@@ -1,5 +1,6 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
+import { shortAuditRetention } from './audit-retention.ts';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
 import { expiredTokens } from './expired-tokens.ts';
@@ -84,6 +85,7 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'service', part: 'pillar-api', run: judgeRoles },
   fillingSubscribers,
   fillingLimits,
+  shortAuditRetention,
   { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];

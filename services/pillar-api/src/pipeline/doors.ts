@@ -74,7 +74,7 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
     except: SKIP,
   },
   automatic: {
-    changes: "a master's first registration of a minion, generated values that are missing or due",
+    changes: "a master's first registration of a minion, generated values that are missing or due, retention",
     except: { ...SKIP, validity: 'skip', syntax: 'skip', recipeLimit: 'skip', certificateNames: 'skip' },
     isAutomatic: true,
   },

@@ -22,6 +22,7 @@ import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
+import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
 import { noteRefusedInventory } from '../minions/states/record.ts';
 import type { Parts } from './parts.ts';
 
@@ -93,16 +94,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
     implement('GET /masters/:master/minions/:id/inventory', inventories.get),
     implement(
       'DELETE /masters/:master/minions/:id/inventory',
-      inventories.remove(async (inventory) => {
-        const { master, id, tick: expect, accepted } = inventory;
-        const facts = decodeTree(zInventoryFacts, inventory.facts);
-        const state = accepted ? 'accepted' : 'pending';
-        return {
-          door: 'inventory',
-          mutations: [{ kind: 'inventory.delete', master, id, expect }],
-          events: [inventoryEvent('minion.inventory-deleted', { master, id, facts, state })],
-        };
-      }),
+      inventories.remove(async (inventory) => ({ door: 'inventory', ...draftInventoryDeletion(inventory) })),
     ),
   ];
 }

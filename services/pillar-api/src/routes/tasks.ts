@@ -1,13 +1,13 @@
-import { ColonnadeError, type ScopeTarget, taskTarget } from '@colonnade/contracts';
+import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
-import { type Estate, everyRow } from '../estate/estate.ts';
 import { taskEvent } from '../estate/estate-events.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { draftTask } from '../tasks/create-task.ts';
+import { draftTaskDeletion, readTaskPillars } from '../tasks/delete-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
 import { asDefaultsRace } from '../tasks/template-defaults.ts';
 import type { Parts } from './parts.ts';
@@ -73,7 +73,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     implement('GET /tasks/:task_id', async (input) => {
       const task = await tasks.find(input);
       const isVisible = await selectOn(input.principal, input.permission);
-      const visible = (await readPillars(estate, task.id)).filter(isVisible);
+      const visible = (await readTaskPillars(estate, task.id)).filter(isVisible);
       const pillars = visible.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
       return { body: { ...viewTask(task, await estate.incarnation(), Date.now()), pillars } };
     }),
@@ -98,19 +98,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     // Also deletes the task's pillars.
     implement(
       'DELETE /tasks/:task_id',
-      tasks.remove(async (task) => {
-        const { id, tick: expectTick } = task;
-        const pillars = await readPillars(estate, id);
-        return {
-          door: 'task',
-          mutations: [
-            ...pillars.map(({ pid, tick }) => ({ kind: 'pillar.delete', pid, expectTick: tick }) as const),
-            { kind: 'task.delete', id, expectTick },
-          ],
-          events: [taskEvent('task.deleted', task)],
-          known: pillars,
-        };
-      }),
+      tasks.remove(async (task) => ({ door: 'task', ...(await draftTaskDeletion(estate, task)) })),
     ),
     // The token decrypts the task's secrets, so the caller needs the permission to reveal them. It can also read the
     // defaults that the caller saved for the template.
@@ -122,12 +110,6 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
       return { body: await issueTaskToken(kms, principal, task, call) };
     }),
   ];
-}
-
-async function readPillars(estate: Estate, id: string) {
-  const { tgtType, tgtId, pillarenv } = taskTarget(id);
-  const own = { tgtTypes: [tgtType], tgtId, pillarenv };
-  return await Array.fromAsync(everyRow((page) => estate.store.listPillars(own, page)));
 }
 
 function itself(id: string): ScopeTarget {
