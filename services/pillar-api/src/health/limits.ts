@@ -61,7 +61,7 @@ async function measureEnrollments({ store }: Seen, { id, enrolmentIds }: Service
     .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
     .sort((a, b) => a.usedAtMs - b.usedAtMs);
   const advice = idlest
-    ? `One was last seen at ${viewTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
+    ? `One was last used over HTTP at ${viewTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
     : `List them with "colonnade service get ${id}", and delete those of retired hosts with "colonnade service unenrol".`;
   return [{ holder: `service ${id}`, things: 'enrollments', count: valid.length, limit, advice }];
 }
