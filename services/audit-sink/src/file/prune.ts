@@ -3,7 +3,7 @@ import { open, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { completeLatestTimes, type FileNames, type Rotated } from '@colonnade/audit-log';
+import { completeLatestTimes, type FileNames, type Rotated, timeOfStamp } from '@colonnade/audit-log';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import { FILE_MODE, keepMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
@@ -103,8 +103,7 @@ export async function removeDrafts(names: FileNames): Promise<void> {
 
 function isExpired({ stamp }: Rotated, { maxAgeDays }: KeepOptions, nowMs: number): boolean {
   if (maxAgeDays === 0) return false;
-  const [day = '', time = ''] = stamp.split('T');
-  return nowMs - Date.parse(`${day}T${time.replaceAll('-', ':')}Z`) > maxAgeDays * DAY_MS;
+  return nowMs - timeOfStamp(stamp) > maxAgeDays * DAY_MS;
 }
 
 /** Removes the original only after its compressed copy is complete and on disk. */
