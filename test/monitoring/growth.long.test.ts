@@ -112,7 +112,7 @@ test('retention deletes old tasks, tokens and pending minions, and keeps whateve
   }
   await untilSwept(async () => {
     assert.deepEqual(await list('/tasks'), [live, recent].sort());
-    const users = ['author', 'bootstrap', 'made', 'maker', 'presented', 'valid'];
+    const users = ['author', 'bootstrap-admin', 'made', 'maker', 'presented', 'valid'];
     assert.deepEqual(await list('/tokens', 'sub'), users);
     assert.deepEqual([idle, valid].map(isInKms), [false, true]);
     assert.deepEqual(await list('/inventories', 'minion_id'), ['web-1']);

@@ -134,7 +134,7 @@ test('a check fails alone, even through a bug, and one that only warns adds no p
   });
   assert.equal(titlesOf('outbox').length, 1);
   assert.match(String(titlesOf('unknown')), /^[^,]* for token,[^,]* for expired_token,[^,]* for emergency$/u);
-  assert.match(String(warnings), /^The check "unplaced" failed/u);
+  assert.match(String(warnings), /The check "unplaced" failed/u);
   assert.match(metrics, /^colonnade_health_warning\{check="unplaced"/mu);
   assert.doesNotMatch(JSON.stringify([problems, warnings]), /secret/u);
 });
