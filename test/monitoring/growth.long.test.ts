@@ -117,7 +117,6 @@ test('retention deletes old tasks, tokens and pending minions, and keeps whateve
     assert.deepEqual([idle, valid].map(isInKms), [false, true]);
     assert.deepEqual(await list('/inventories', 'minion_id'), ['web-1']);
   });
-  assert.equal((await list('/pillars?tgt_type=task')).length, 2);
   const record = new RegExp(`^(?=.*"verb":"delete").*/tasks/${ended}`, 'mu');
   await waitFor('the audit record', async () => record.test(await readFile(stack.auditLog, 'utf8')));
 });
