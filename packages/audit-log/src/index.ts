@@ -2,10 +2,11 @@ export {
   type FileNames,
   listReadable,
   namesOf,
-  nextStamp, timeOfStamp,
+  nextStamp,
   openJournal,
   type Rotated,
   readRawLines,
+  timeOfStamp,
 } from './files.ts';
 export { applyFilter, attributesOf, type EventFilter, filterBy } from './filter.ts';
 export { createMatcher, type FindOptions, findEvents, type Query } from './find.ts';

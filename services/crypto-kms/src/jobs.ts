@@ -25,7 +25,11 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
 }
 
 /** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
-export function tokenJobs({ tokensKeepDays: days }: KmsConfig, { readers, dateGuard }: { readers: Readers; dateGuard: DateGuard }, telemetry: Telemetry) {
+export function tokenJobs(
+  { tokensKeepDays: days }: KmsConfig,
+  { readers, dateGuard }: { readers: Readers; dateGuard: DateGuard },
+  telemetry: Telemetry,
+) {
   return {
     deleteOldTokens: {
       everyMs: 3_600_000,

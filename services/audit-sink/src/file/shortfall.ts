@@ -38,7 +38,8 @@ export function predictShortfall(limits: Limits, ages: readonly number[], active
   if (files === 0 || oldest === undefined) return {};
   if (oldest < LEAST_DAYS && past.length < MOST_FILES * files) return {};
   const fileBytes = logMaxSizeMb * MIB;
-  const rateSince = (days: number) => (past.filter((age) => age < days).length + activeBytes / fileBytes) / days;
+  const rateSince = (days: number) =>
+    (past.filter((age) => age < days).length + activeBytes / fileBytes) / days;
   // The average of a long history would hide that the fleet has just grown.
   const perDay = Math.max(rateSince(oldest), rateSince(past.findLast((age) => age >= RECENT_DAYS) ?? oldest));
   if (perDay * wanted <= files) return {};

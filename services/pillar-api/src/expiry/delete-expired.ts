@@ -23,7 +23,10 @@ export async function deleteExpired(
   }
 }
 
-async function deleteOne({ estate, auditor }: Parts, { resource, name, path, deletion }: Expired): Promise<void> {
+async function deleteOne(
+  { estate, auditor }: Parts,
+  { resource, name, path, deletion }: Expired,
+): Promise<void> {
   try {
     await estate.submit({ door: 'automatic', actor: actorNamed(SELF), ...deletion });
   } catch (thrown) {

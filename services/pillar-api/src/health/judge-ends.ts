@@ -15,7 +15,8 @@ const ENDS = {
   ingress_certificate: 'Put a newer certificate into its source Secret.',
   own_certificate:
     'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued.',
-  token: '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".',
+  token:
+    '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".',
   master_token:
     'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
 };

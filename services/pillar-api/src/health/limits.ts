@@ -14,7 +14,8 @@ const WARN_SHARE = 0.8;
 export const fillingLimits: Check<Seen> = {
   name: 'limit',
   needs: ['store'],
-  warnsWhen: "80% of a limit is used: a master's minions or tokens, a service's enrollments, schemas, sign-ins or the state of crypto-kms",
+  warnsWhen:
+    "80% of a limit is used: a master's minions or tokens, a service's enrollments, schemas, sign-ins or the state of crypto-kms",
   async run(seen) {
     const fills: Fill[] = [];
     for (const master of await seen.store.listMasters())
