@@ -18,6 +18,7 @@ test('60 MiB a day is noticed in the second week, and either advice ends the war
 test('a new log, a slow one, an early burst and files from a wrong date predict nothing', () => {
   for (const ages of [[], rotations(90, 4), rotations(20, 0.01), rotations(90, 1, -400)])
     assert.equal(predict(ages), undefined);
+  assert.equal(predict([0.0001], { logMaxBackups: 1 }), undefined);
 });
 
 test('a burst that uses most of the files is noticed, and so is recent growth', () => {

@@ -36,7 +36,7 @@ export function predictShortfall(limits: Limits, ages: readonly number[], active
   const past = ages.filter((age) => age > 0);
   const [oldest] = past;
   if (files === 0 || oldest === undefined) return {};
-  if (oldest < LEAST_DAYS && past.length < MOST_FILES * files) return {};
+  if (oldest < LEAST_DAYS && past.length < Math.max(2, MOST_FILES * files)) return {};
   const fileBytes = logMaxSizeMb * MIB;
   const rateSince = (days: number) =>
     (past.filter((age) => age < days).length + activeBytes / fileBytes) / days;
