@@ -1,0 +1,148 @@
+// The programs that depend on an aging installation. They retry after an outage, but any refusal fails the test.
+import assert from 'node:assert/strict';
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { admitMaster, connectBridge, createApiClient, registerMaster } from '@colonnade/embedded';
+import { ANY, ask, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { type Installation, PATIENT } from './installation.ts';
+
+export type Clients = Awaited<ReturnType<typeof setUpClients>>;
+type Pillar = { release?: string; job?: string; app: { password: string; tls: { cert: string } } };
+
+export const CI_TOKEN = { sub: 'ci', roles: ['admin'], expires_in_s: 90 * 86_400 };
+const RECIPES = `
+password: !generate {type: password, every: 90d}
+tls: !generate {type: certificate, ca: internal, per: minion}
+`;
+
+export async function setUpClients(site: Installation) {
+  const { admin } = site;
+  const master = await registerMaster(createApiClient(admin.url, admin.token), 'lab', []);
+  await admitMaster(site.stack().redis, master);
+  site.redisUsers.set(master.redisUser, master.redisAclRules.join(' '));
+  await ok(admin, 'POST /collections', { id: 'db', name: 'Databases' });
+  await ok(admin, 'PUT /masters/lab/minions/db', { collections: ['db'] }, NEW);
+  await site.run('ca create internal --hosts lab/*');
+  const file = path.join(site.stack().dir, 'app.yaml');
+  await writeFile(file, RECIPES);
+  await site.run(`pillar create app --collection db --value-file ${file}`);
+  await site.run('service create shop --type order.placed');
+  await site.run('subscription set shop shop:order.*');
+  await ok(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+  const { pid } = await ok(admin, 'POST /pillars', {
+    tgt_type: 'root',
+    name: 'release',
+    value: '',
+    is_secret: true,
+  });
+  const { token: ciToken } = await ok(admin, 'POST /tokens', CI_TOKEN);
+  return { site, master, pid, ciToken, serviceKey: '', passwords: new Set<string>() };
+}
+
+export async function work(clients: Clients, round: number): Promise<void> {
+  await Promise.all([release(clients, round), exchangeEvent(clients, round), leaveLitter(clients, round)]);
+  // Routine merges are what fills the audit log.
+  await Promise.all(Array.from({ length: 30 }, () => readPillar(clients, 'db')));
+}
+
+/** Writes a secret, and delivers it to a lasting host and a short-lived one, which also gets a task. */
+async function release(clients: Clients, round: number): Promise<void> {
+  const { site, ciToken, pid } = clients;
+  const [value, host] = [`release ${round}`, `worker-${round}`];
+  await call(site, ciToken, `POST /pillars/${pid}/replace`, { value }, ANY);
+  const pillar = await readPillar(clients, 'db');
+  assert.equal(pillar.release, value);
+  clients.passwords.add(pillar.app.password);
+  await readPillar(clients, host);
+  const { id } = await call(site, ciToken, 'POST /tasks', {
+    tpl_id: 'deploy',
+    minions: [{ master: 'lab', minion_id: host }],
+    pillars: [{ name: 'job', value, is_secret: true }],
+    expires_in_s: 3600,
+  });
+  assert.equal((await readPillar(clients, host, `auto,task:${id}`)).job, value);
+  if (round % 2 === 0) await call(site, ciToken, `POST /tasks/${id}/state`, { state: 'succeeded' });
+  await waitFor(
+    `a valid certificate on day ${site.day()}`,
+    async () => {
+      const { validFromDate, validToDate } = new X509Certificate(
+        (await readPillar(clients, 'db')).app.tls.cert,
+      );
+      return validFromDate.getTime() <= site.nowMs() && site.nowMs() < validToDate.getTime();
+    },
+    PATIENT,
+  );
+}
+
+/** The service's host is replaced now and then, and nobody deletes the old enrollment. */
+async function exchangeEvent(clients: Clients, round: number): Promise<void> {
+  const { site, ciToken } = clients;
+  if (round % 4 === 0) {
+    const once = await call(site, ciToken, 'POST /services/shop/enrolments');
+    const secret = randomBytes(32).toString('hex');
+    clients.serviceKey = String((await call(site, once.token, 'POST /identity/enrol', { secret })).key);
+  }
+  const { token } = await call(site, clients.serviceKey, 'POST /identity/token');
+  const id = `order-${round}`;
+  await call(site, token, 'POST /events', { id, type: 'order.placed', data: {} });
+  const receive = async () => {
+    const answer = await call(site, token, 'POST /events/next', { wait_s: 5 });
+    const items = answer.items as { receipt: string; event: Row }[];
+    if (items.length > 0)
+      await call(site, token, 'POST /events/ack', { receipts: items.map((one) => one.receipt) });
+    return items.some(({ event }) => event.id === id);
+  };
+  await waitFor(`the event of day ${site.day()}`, receive, PATIENT);
+}
+
+/** Creates records that nobody will use or delete. */
+async function leaveLitter({ site }: Clients, round: number): Promise<void> {
+  await call(site, site.admin.token, 'POST /tokens', { sub: 'guest', roles: ['admin'], expires_in_s: 3600 });
+  await call(site, site.admin.token, 'POST /inventories', { master: 'lab', minion_id: `stray-${round}` });
+  if (round % 3 === 0) await call(site, site.admin.token, 'POST /masters/lab/enrolments');
+}
+
+async function call(
+  site: Installation,
+  token: unknown,
+  request: string,
+  body?: object,
+  headers = {},
+): Promise<Row> {
+  const send = async () => {
+    const sent = await ask({ ...site.admin, token }, request, body, headers);
+    assert.ok(sent.status <= 500, JSON.stringify(sent));
+    return sent;
+  };
+  const answer = await waitFor(`${request} on day ${site.day()}`, send, PATIENT);
+  return answer.status < 300 ? answer : failRefused(site, request, answer.detail);
+}
+
+export async function readPillar(
+  { site, master }: Clients,
+  minionId: string,
+  pillarenv = 'auto',
+): Promise<Pillar> {
+  const { host, port } = site.stack().redis;
+  await using bridge = connectBridge({
+    ...master,
+    host,
+    port,
+    username: master.redisUser,
+    password: master.redisPassword,
+  });
+  const send = async () => {
+    const sent = await bridge.ask({ minionId, pillarenv });
+    if (!sent.ok && ['unavailable', 'kms_unavailable', 'expired'].includes(sent.error.code))
+      assert.fail(sent.error.message);
+    return sent;
+  };
+  const reply = await waitFor(`the pillar of ${minionId} on day ${site.day()}`, send, PATIENT);
+  return reply.ok ? (reply.pillar as Pillar) : failRefused(site, minionId, reply.error.message);
+}
+
+function failRefused(site: Installation, who: string, why: unknown): never {
+  assert.fail(`On day ${site.day()}, ${who} was refused, although the last health report was clean: ${why}`);
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createApiClient, startStack } from '@colonnade/embedded';
+import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
+import { areGenerationsIdle } from '../e2e/generations-idle.ts';
+import { createFaultyHost } from '../support/faulty-host.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+export const DAY_MS = 86_400_000;
+export const PATIENT = { limitMs: 90_000 };
+/** The services look for a new date four times a second. */
+const NOTICE_MS = 300;
+
+/** The limits are scaled down with the fleet, so that it reaches them within the first year. */
+const SETTINGS = {
+  MINIONS_PER_MASTER: '30',
+  AUDIT_LOG_MAXSIZE: '1',
+  AUDIT_LOG_MAXBACKUP: '1',
+  KMS_KEY_MAX_AGE_S: String(180 * 86_400),
+  HISTORY_KEEP_DAYS: '180',
+  TASKS_KEEP_DAYS: '30',
+  TOKENS_KEEP_DAYS: '30',
+  PENDING_MINIONS_KEEP_DAYS: '30',
+  REQUEST_BUDGET_MS: '30000',
+  GENERATION_DEBOUNCE_MS: '300',
+};
+
+export type Installation = Awaited<ReturnType<typeof install>>;
+export type Setup = { env?: Record<string, string>; start?: typeof startStack };
+
+/** Starts an installation on a clock of its own. It keeps its ports across restarts. */
+export async function install(owner: AsyncDisposableStack, { env: more, start = startStack }: Setup) {
+  const { path: dir } = owner.use(await tempDir('aging'));
+  const host = owner.use(await createFaultyHost(dir, {}));
+  const env: Record<string, string> = { ...host.env, ...SETTINGS, ...more };
+  const redisUsers = new Map<string, string>();
+  const launch = () => start({ dir: path.join(dir, 'data'), report() {}, exchangePort: 0, env, redisUsers });
+  // An empty folder leaves out the hook that asks for refreshes, because no Salt master is there to follow them.
+  await mkdir(path.join(dir, 'data', 'hooks.d', 'policy-generation-finished'), { recursive: true });
+  let stack = await launch();
+  owner.defer(() => stack[Symbol.asyncDispose]());
+  const admin = { token: stack.secrets.adminToken, url: stack.api.url };
+  return {
+    admin,
+    env,
+    redisUsers,
+    stack: () => stack,
+    nowMs: host.nowMs,
+    day: () => Math.round((host.nowMs() - Date.now()) / DAY_MS),
+    async passTime(ms: number): Promise<void> {
+      const api = createApiClient(admin.url, admin.token);
+      await waitFor('the generations to end', () => areGenerationsIdle(api), PATIENT);
+      await host.passTime(ms);
+      await sleep(NOTICE_MS);
+    },
+    async restart(offMs = 0): Promise<void> {
+      await stack[Symbol.asyncDispose]();
+      await host.passTime(offMs);
+      stack = await launch();
+    },
+    /** Runs a command as the admin, who confirms whatever it asks. */
+    async run(line: string): Promise<string> {
+      const cli = { HOME: dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
+      const { code, output } = await runAsOnTerminal(line.split(' '), { env: cli, cwd: dir, typed: 'yes\n' });
+      assert.equal(code, 0, `${line}: ${output}`);
+      return output;
+    },
+  };
+}

@@ -1,0 +1,13 @@
+import { test } from 'node:test';
+import { nameDatabase, skipWithoutMongod, storeEnv } from '../support/mongo.ts';
+import { startReplicaSet } from '../support/replica-set.ts';
+import { ageThreeYears } from './years.ts';
+
+const skip = await skipWithoutMongod();
+
+test('following the advice of health keeps an installation on MongoDB working for three years', {
+  skip,
+}, async (t) => {
+  await using mongo = await startReplicaSet({ members: 1 });
+  await ageThreeYears(t, { env: storeEnv(mongo, nameDatabase()) });
+});

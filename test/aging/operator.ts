@@ -1,0 +1,83 @@
+// An operator who reads `health`, does what it says, and does nothing else.
+import assert from 'node:assert/strict';
+import { ok } from '../../services/pillar-api/test/reviewers.ts';
+import { watchHealth } from '../support/health.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { CI_TOKEN, type Clients, readPillar } from './clients.ts';
+import { DAY_MS, PATIENT } from './installation.ts';
+
+type Advice = { name: string; says: RegExp; follow(clients: Clients, quoted: string): Promise<unknown> };
+
+/** A refresh's age comes from its file's time, which doesn't move, so every refresh looks overdue. */
+const FROM_FILE_TIMES = /^Pillar refreshes: .* dropped/u;
+
+const runQuoted: Advice['follow'] = ({ site }, command) => site.run(command);
+
+export const ADVICE: readonly Advice[] = [
+  { name: 'delete minions', says: /Delete retired minions with "colonnade ([^"]+)"/u, follow: runQuoted },
+  {
+    name: 'delete an enrollment',
+    says: /If its host is retired, run "colonnade ([^"]+)"/u,
+    follow: runQuoted,
+  },
+  {
+    name: 'replace an API token',
+    says: /token (\S+) expires.*Create a new token for that user.*"colonnade token delete"/u,
+    async follow(clients, id) {
+      clients.ciToken = (await ok(clients.site.admin, 'POST /tokens', CI_TOKEN)).token;
+      await clients.site.run(`token delete ${id}`);
+    },
+  },
+  {
+    name: "replace the master's token",
+    says: /token (\S+) of the master lab expires.*"colonnade master token create", and revoke this one/u,
+    async follow({ site, master }, id) {
+      master.token = String((await ok(site.admin, 'POST /masters/lab/tokens')).token);
+      await site.run(`master token delete lab ${id}`);
+    },
+  },
+  {
+    name: 'keep more audit files',
+    says: /Raise AUDIT_LOG_MAXBACKUP to (\d+)/u,
+    async follow({ site }, files) {
+      site.env.AUDIT_LOG_MAXBACKUP = files;
+      await site.restart();
+    },
+  },
+  {
+    name: 'wait for a day',
+    says: /deleted by age/u,
+    async follow(clients) {
+      await clients.site.passTime(1.05 * DAY_MS);
+      await readPillar(clients, 'db');
+    },
+  },
+];
+
+/**
+ * Follows each piece of advice once, and waits for a clean report. A finding without known advice must clear by itself,
+ * as those do that come from skipping days in an instant.
+ * @returns the names of the advice that was followed
+ */
+export async function attend(clients: Clients): Promise<string[]> {
+  const { site } = clients;
+  const { report } = watchHealth(site.admin.url, site.admin.token);
+  const followed: string[] = [];
+  const findNext = async () => {
+    const { problems, warnings = [] } = await report();
+    const all = [...problems.map(({ title, detail }) => `${title}. ${detail}`), ...warnings];
+    const lines = all.filter((line) => !FROM_FILE_TIMES.test(line));
+    const text = lines.join('\n');
+    const open = ADVICE.filter(({ name }) => !followed.includes(name));
+    const found = lines.map((line) => open.find(({ says }) => says.test(line)));
+    assert.ok(!found.includes(undefined), text);
+    return { advice: found[0], text };
+  };
+  for (;;) {
+    const what = `a clean report on day ${site.day()}, after the advice to [${followed.join(', ')}]`;
+    const { advice, text } = await waitFor(what, findNext, { ...PATIENT, everyMs: 500 });
+    if (advice === undefined) return followed;
+    await advice.follow(clients, advice.says.exec(text)?.[1] ?? '');
+    followed.push(advice.name);
+  }
+}
