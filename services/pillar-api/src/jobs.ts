@@ -192,7 +192,10 @@ export function upkeepJobs(
 }
 
 /** Every process runs these without a lease, because the store rejects a second deletion. */
-export function expiryJobs(config: PillarApiConfig, parts: Needs<'estate' | 'auditor' | 'dateGuard' | 'events'>) {
+export function expiryJobs(
+  config: PillarApiConfig,
+  parts: Needs<'estate' | 'auditor' | 'dateGuard' | 'events'>,
+) {
   const keep = (days: number | undefined, find: FindExpired): Job => ({
     everyMs: 3_600_000,
     async run({ signal }) {
