@@ -6,6 +6,7 @@ export {
   openJournal,
   type Rotated,
   readRawLines,
+  timeOfStamp,
 } from './files.ts';
 export { applyFilter, attributesOf, type EventFilter, filterBy } from './filter.ts';
 export { createMatcher, type FindOptions, findEvents, type Query } from './find.ts';

@@ -1,5 +1,6 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
+import { shortAuditRetention } from './audit-retention.ts';
 import { watchReferences } from './broken-references.ts';
 import { dateJumps } from './date-jumps.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
@@ -86,6 +87,7 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'service', part: 'pillar-api', run: judgeRoles },
   fillingSubscribers,
   fillingLimits,
+  shortAuditRetention,
   { name: 'generated', run: judgeGenerated },
   unplacedMinions,
 ];
