@@ -1,5 +1,7 @@
 export {
   type FileNames,
+  type LogPart,
+  listLogParts,
   listReadable,
   namesOf,
   nextStamp,

@@ -4,7 +4,7 @@ export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
-export type { LastBackup, Placement } from './deploy-notes.ts';
+export type { Placement } from './deploy-notes.ts';
 export type { BucketEntry, Entry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';

@@ -1,5 +1,6 @@
 import { FOLDERS } from './backup/manifest.ts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
+import { adviseOnFormerAuthorities } from './former-authorities.ts';
 import { dropHost, ranServers } from './hosts/drop.ts';
 import { runtimeOf, STARTED, uninstall } from './hosts/install.ts';
 import { surplusOf } from './hosts/installed.ts';
@@ -121,11 +122,12 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     ...(replaced.includes('admin-token') && installed.some(({ files }) => 'bootstrap-token' in files)
       ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
       : []),
-    ...(replaced.some((name) => /^ca\./u.test(name))
+    ...(replaced.some((name) => /^ca\./u.test(name)) && !plan.renewed.includes('ca.crt')
       ? [
           'The CA has changed. Run "colonnade deploy master ID" for each master, and give it the new ca.crt. Other clients need that file too, at the latest when the certificates are renewed.',
         ]
       : []),
+    ...adviseOnFormerAuthorities(site.secrets, plan.renewed),
     ...(replaced.includes(BRIDGE_KEY)
       ? [
           'The bridge key has changed. Run "colonnade deploy master ID" for each sealed master, and give it the new colonnade.conf.',

@@ -1,8 +1,8 @@
 // The `doctor` check for certificates that are about to expire.
-import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { HEALTH_CHECKS, nearsEndAt } from '@colonnade/contracts';
+import { HEALTH_CHECKS, nearsEndAt, REPLACE_CA_PAGE } from '@colonnade/contracts';
+import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
 import { runOn } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
@@ -12,7 +12,6 @@ import { CONFIG_ROOT } from './parts.ts';
 export type CertificateFile = { name: string; pem: string; isOwn?: boolean };
 
 const DAY_MS = 86_400_000;
-export const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
 /** Prints the certificates in each subfolder, with a line that names the file before each one. */
 export const LIST_CERTIFICATES = 'tail -v -n +1 */*.crt';
@@ -36,20 +35,16 @@ export function splitListing(listing: string, dir: string): CertificateFile[] {
  */
 export function checkCertificates(files: readonly CertificateFile[], warnDays: number): string {
   const all = files
-    .flatMap((file) =>
-      Array.from(file.pem.matchAll(PEM), ([pem]) => ({ ...file, certificate: new X509Certificate(pem) })),
-    )
-    .sort((a, b) => +a.certificate.validToDate - +b.certificate.validToDate);
+    .flatMap((file) => listCertificatesInUse(file.pem).map((one) => ({ ...one, file })))
+    .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
   if (all[0] === undefined) throw new Error('there are no certificates: run "colonnade deploy apply"');
   const limits = { leftMs: warnDays * DAY_MS, leftShare: HEALTH_CHECKS.own_certificate.limits.leftShare };
   const overdue = all.find(
-    ({ certificate: { validFromDate: from, validToDate: to, ca } }) =>
-      Date.now() > nearsEndAt(+to, ca ? undefined : +to - +from, limits),
+    (one) => Date.now() > nearsEndAt(one.ends_at_ms, one.is_ca ? undefined : one.lifetime_ms, limits),
   );
-  if (overdue === undefined) return `valid for ${daysUntil(all[0].certificate.validToDate)} more days`;
-  const { name, isOwn, certificate } = overdue;
-  const { subject, validToDate, ca } = certificate;
-  const ofDeploy = ca ? 'replace the CA' : 'deploy again to renew it';
-  const advice = isOwn ? 'replace that file and deploy again' : ofDeploy;
-  throw new Error(`${subject} in ${name} is valid until ${validToDate.toISOString()}: ${advice}`);
+  const { name, file, is_ca, ends_at_ms } = overdue ?? all[0];
+  if (overdue === undefined) return `valid for ${daysUntil(new Date(ends_at_ms))} more days`;
+  const ofDeploy = is_ca ? `replace the CA (${REPLACE_CA_PAGE})` : 'deploy again to renew it';
+  const advice = file.isOwn ? 'replace that file and deploy again' : ofDeploy;
+  throw new Error(`${name} in ${file.name} is valid until ${new Date(ends_at_ms).toISOString()}: ${advice}`);
 }

@@ -1,5 +1,7 @@
 import { readdirSync } from 'node:fs';
-import { HEALTH_CHECKS, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { judgeBackup } from '@colonnade/bus/judge-ends';
+import { judgeFill } from '@colonnade/bus/judge-streams';
+import { HEALTH_CHECKS, quantity } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { examineBridgeKeys } from './bridge-key-uses.ts';
@@ -130,15 +132,14 @@ async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>)
   }
 }
 
-function checkStream(site: Installation, stream: StreamInfo): string {
+export function checkStream(site: Installation, stream: StreamInfo): string {
   const [copies, wanted] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
-  const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
-  const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
+  const fill = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
+  const percent = Math.round((100 * fill.bytes) / fill.maxBytes);
+  const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < wanted) throw new Error(text);
-  // Service events that have been handled are trimmed on demand, and "colonnade health" reports the unhandled ones.
-  const refusesWhenFull = stream.config.discard === 'new' && stream.config.name !== SERVICE_EVENTS_STREAM;
-  if (percent > MAX_FILL_PERCENT && refusesWhenFull)
-    throw new Error(`${text}: run "colonnade health" to see what to do`);
+  const problem = judgeFill([fill], undefined)[0]?.problem;
+  if (problem && percent > MAX_FILL_PERCENT) throw new Error(`${text}. ${problem.detail}`);
   return text;
 }
 
@@ -225,8 +226,9 @@ async function examineBackups({ secrets }: Installation, listed: Promise<StreamI
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
   const judge = (check: string, file: string, command: string): Finding => {
     const last = secrets.find(file);
-    const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
-    const ok = days * DAY_MS < HEALTH_CHECKS.backup.limits.ageMs;
+    const sinceMs = last ? Date.parse(last) : installedMs;
+    const days = Math.max(0, Math.floor((Date.now() - sinceMs) / DAY_MS));
+    const ok = judgeBackup({ exists: Boolean(last), sinceMs })[0]?.problem === undefined;
     const seen = last ? `the last one is from ${last}, ${quantity(days, 'day')} old` : 'none yet';
     if (ok && last) return { check, ok, detail: seen };
     return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };

@@ -1,13 +1,13 @@
 // After the CA changes, a master that still has the old `ca.crt` rejects every newly issued certificate.
 import { X509Certificate } from 'node:crypto';
+import { splitCertificates } from '@colonnade/service-kit/vitals';
 import { isDue } from './certificates.ts';
 import { bridgeCertificateOf, mastersIn } from './config/redis.ts';
+import { listIssuedByFormer } from './former-authorities.ts';
 import { type Installation, instancesOf } from './installation.ts';
 
 const authoritiesIn = (pem: string): string[] =>
-  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu) ?? []).map(
-    (one) => new X509Certificate(one).fingerprint256,
-  );
+  splitCertificates(pem).map((one) => new X509Certificate(one).fingerprint256);
 
 /** The masters for which `deploy master` has not written the current CA. */
 export function mastersWithOldCa({ secrets }: Installation): string[] {
@@ -34,10 +34,13 @@ export function warnOfOldCa(site: Installation): void {
  * @param renewed the files in `secrets` to regenerate
  */
 export function mastersCutOff(site: Installation, renewed: readonly string[]): string[] {
+  const reissued = renewed.includes('ca.crt') ? listIssuedByFormer(site.secrets, 'ca.crt') : [];
   const isIssued = instancesOf(site, ['redis', 'sentinel']).some((instance) => {
     const { name, hosts } = bridgeCertificateOf(instance);
     return (
-      renewed.includes(`${name}.crt`) || renewed.includes(`${name}.key`) || isDue(site.secrets, name, hosts)
+      [...renewed, ...reissued].includes(`${name}.crt`) ||
+      renewed.includes(`${name}.key`) ||
+      isDue(site.secrets, name, hosts)
     );
   });
   if (!isIssued) return [];

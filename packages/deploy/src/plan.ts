@@ -5,6 +5,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { mastersLosingKey } from './bridge-key-uses.ts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
+import { requireLastStepApplied } from './former-authorities.ts';
 import { checkAuditRoles } from './hosts/audit-roles.ts';
 import { checkNewRunners } from './hosts/hooks.ts';
 import { type Wanted, wantedOf } from './hosts/install.ts';
@@ -90,6 +91,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
     renewed,
     held.map(({ name }) => name),
   );
+  requireLastStepApplied(site.secrets, renewed, held);
   const { lost, changed, notes } = compareSecrets(site, held);
   const missing = lost.filter((name) => !renewed.includes(name));
   if (missing.length > 0) {

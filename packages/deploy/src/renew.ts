@@ -3,6 +3,11 @@ import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
 import { renewAuthority } from './certificates.ts';
 import { isAuthority } from './credentials.ts';
+import {
+  isAuthorityCertificate,
+  listFormerAuthorities,
+  retireFormerAuthorities,
+} from './former-authorities.ts';
 import { isOfRootKey } from './root-key/keys.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -23,8 +28,13 @@ export function requireRenewable(
       );
     if (/^masters(?:\/|$)/u.test(name))
       throw refuse('"colonnade deploy master" writes the files of a master');
-    if (isAuthority(name) && name.endsWith('.crt'))
-      throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
+    if (isAuthorityCertificate(name)) {
+      const key = name.replace(/crt$/u, 'key');
+      if (listFormerAuthorities(secrets, name).length === 0)
+        throw refuse(`it holds no replaced CA. To create a new CA, renew ${key} instead`);
+      if (renewed.includes(key)) throw refuse(`renew ${key} first, in a run of its own`);
+      if (!secrets.has(key)) throw refuse(`${key} is not there, so no certificate can be issued`);
+    }
     // Allowed even if unused, because an installation has no admin token once it is retired.
     if (name === 'admin-token') continue;
     const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
@@ -44,8 +54,9 @@ export function requireRenewable(
 
 /** Removes the files to renew, so that they are recreated when next needed. */
 export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
-  for (const name of names) {
-    if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
+  for (const name of new Set(names)) {
+    if (isAuthorityCertificate(name)) retireFormerAuthorities(secrets, name);
+    else if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
     // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);

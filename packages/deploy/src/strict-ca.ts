@@ -1,7 +1,7 @@
 // Salt 3008 runs on Python 3.14, which rejects some certificates that Node.js, Redis and earlier Pythons accept.
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { PEM } from './certificate-files.ts';
+import { splitCertificates } from '@colonnade/service-kit/vitals';
 import { issueSample } from './certificates.ts';
 import { bridgeCertificateOf } from './config/redis.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
@@ -14,7 +14,7 @@ const OWN_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
 /** Warns if Salt 3008 would reject the operator's CA, or a supplied certificate of a server that masters connect to. */
 export function warnOfRejectedCa(site: Installation): void {
   const { secrets } = site;
-  const authorities = secrets.find('ca.crt')?.match(PEM) ?? [];
+  const authorities = splitCertificates(secrets.find('ca.crt') ?? '');
   if (authorities.every((pem) => OWN_SUBJECT.test(new X509Certificate(pem).subject))) return;
   const servers = [
     ...instancesOf(site, ['redis', 'sentinel']).map((instance) => bridgeCertificateOf(instance).name),
@@ -41,7 +41,7 @@ function findFaults(secrets: Secrets, file: string, pem: string | undefined): st
   });
   // Operators who supply every certificate don't need openssl.
   if (error !== undefined) return [];
-  const sent = pem.match(PEM)?.length ?? 1;
+  const sent = splitCertificates(pem).length || 1;
   return Array.from(
     stderr.matchAll(/^error \d+ at (\d+) depth lookup: ?(.+)$/gmu),
     ([, depth, cause]) => `${Number(depth) < sent ? file : 'ca.crt'}: ${cause}`,

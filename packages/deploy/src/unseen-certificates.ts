@@ -1,5 +1,5 @@
-import { X509Certificate } from 'node:crypto';
 import type { Vitals } from '@colonnade/contracts';
+import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { hostsOf, type Installation } from './installation.ts';
 import type { Part } from './parts.ts';
 
@@ -16,11 +16,7 @@ export function listUnseenCertificates(site: Installation): Vitals['certificates
     ...routesOf('nats', 'route'),
     ...routesOf('exchange', 'exchange-route'),
   ];
-  return files.flatMap((name) => {
-    const pem = site.secrets.find(`${name}.crt`);
-    if (!pem) return [];
-    const { ca, validFromDate, validToDate } = new X509Certificate(pem);
-    const ends_at_ms = validToDate.getTime();
-    return { name, is_ca: ca, ends_at_ms, lifetime_ms: ends_at_ms - validFromDate.getTime() };
-  });
+  return files.flatMap((name) =>
+    listCertificatesInUse(site.secrets.find(`${name}.crt`) ?? '').map((one) => ({ ...one, name })),
+  );
 }

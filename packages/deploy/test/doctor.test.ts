@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { checkRedisUsers } from '../src/doctor.ts';
+import type { StreamInfo } from '@nats-io/jetstream';
+import { checkRedisUsers, checkStream } from '../src/doctor.ts';
 import { listHealthProblems } from '../src/health-problems.ts';
 import { judgeSwap } from '../src/hosts/checks.ts';
 import { judgePaths } from '../src/hosts/paths.ts';
@@ -40,6 +41,15 @@ test('advises only "deploy master" for a master without a Redis user', () => {
   assert.throws(() => checkRedisUsers(site, masters, ['master-east']), {
     message: 'no Redis user for west: run "colonnade deploy master ID"',
   });
+});
+
+test("fails above 80 % of a stream that refuses messages when full, with health's advice", () => {
+  const site = { hosts: ['a'], description: {} } as unknown as Installation;
+  const check = (name: string, bytes: number) =>
+    checkStream(site, { config: { name, max_bytes: 100 }, state: { bytes } } as StreamInfo);
+  assert.equal(check('AUDIT', 80), '1 of 1 copy, 80 % full');
+  assert.throws(() => check('AUDIT', 81), /81 % full\. When it is full, changes and merges are refused/u);
+  for (const name of ['EVENTS_EXTERNAL', 'EVENTS_DEAD']) assert.match(check(name, 99), /99 % full$/u);
 });
 
 test('warns about swap, unless it is in memory', () => {

@@ -11,6 +11,8 @@ import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { filesOf } from '../src/config/files.ts';
 import { BRIDGE } from '../src/config/redis.ts';
+import { credentialsIn } from '../src/credentials.ts';
+import { requireLastStepApplied } from '../src/former-authorities.ts';
 import { openInstallation } from '../src/installation.ts';
 import { mastersCutOff } from '../src/master-trust.ts';
 import type { Files } from '../src/text.ts';
@@ -43,7 +45,8 @@ async function shakeHands(files: Files, name: string, client: tls.ConnectionOpti
 
 test('a master can verify Redis after every step, and the old CA is gone at the end', { skip }, async (t) => {
   const { site, deploy } = await install(t);
-  const connect = (redis: Files, ca: string | undefined) => shakeHands(redis, 'tls', { ca, servername: BRIDGE });
+  const connect = (redis: Files, ca: string | undefined) =>
+    shakeHands(redis, 'tls', { ca, servername: BRIDGE });
   const old = deploy('redis');
   site.secrets.put('masters/east/users.acl', 'user master-east');
 
@@ -57,6 +60,10 @@ test('a master can verify Redis after every step, and the old CA is gone at the 
   const reissued = deploy('redis', 'ca.crt');
   await connect(reissued, trusting['ca.crt']);
   await assert.rejects(connect(reissued, old['ca.crt']));
+  const continueFrom = (onHost: Files) =>
+    requireLastStepApplied(site.secrets, ['ca.crt'], credentialsIn({ part: 'redis', host }, onHost));
+  assert.throws(() => continueFrom(trusting), /without --renew first/u);
+  continueFrom(reissued);
 
   const finished = deploy('redis', 'ca.crt');
   await connect(finished, trusting['ca.crt']);
@@ -64,7 +71,9 @@ test('a master can verify Redis after every step, and the old CA is gone at the 
   assert.throws(() => deploy('redis', 'ca.crt'), /renew ca\.key instead/u);
 });
 
-test('servers one step apart trust each other, and health sees the old CA until it is gone', { skip }, async (t) => {
+test('servers one step apart trust each other, and health sees the old CA until it is gone', {
+  skip,
+}, async (t) => {
   const { site, deploy } = await install(t);
   let before = deploy('nats');
   const watched: number[] = [];

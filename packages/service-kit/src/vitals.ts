@@ -75,24 +75,31 @@ async function readDisk(folder: string): Promise<Vitals['disks'][number]> {
   return { folder, free_bytes: bytesOf(bavail), total_bytes: bytesOf(blocks) };
 }
 
+export const splitCertificates = (pem: string): string[] => pem.match(PEM) ?? [];
+
 /**
- * A renewed CA appears twice in a bundle, so use its later expiry. An expired CA alongside other certificates is a
- * leftover, and is ignored.
+ * Returns the certificates of a bundle whose expiry matters, soonest first. A renewed CA appears twice, so its later
+ * expiry counts. An expired CA alongside other certificates is a leftover, and is ignored.
  */
-async function readCertificateFile(file: string): Promise<Certificate[]> {
-  const all = ((await readFile(file, 'utf8')).match(PEM) ?? [])
-    .map((pem) => new X509Certificate(pem))
-    .map((one) => describe(one, one.subject ?? file))
+export function listCertificatesInUse(pem: string): Certificate[] {
+  const all = splitCertificates(pem)
+    .map((one) => new X509Certificate(one))
+    .map((one) => describe(one, one.subject ?? ''))
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
-  const shorten = ({ name }: Certificate) => name.split('\n').at(-1)?.replace(/^CN=/u, '') ?? name;
+  const latest = all.filter((one) => one === all.findLast(({ name }) => name === one.name));
+  const inUse = latest.filter(({ is_ca, ends_at_ms }) => !is_ca || ends_at_ms > Date.now());
+  return inUse.length > 0 ? inUse : latest;
+}
+
+async function readCertificateFile(file: string): Promise<Certificate[]> {
+  const all = listCertificatesInUse(await readFile(file, 'utf8'));
+  const shorten = ({ name }: Certificate) => name.split('\n').at(-1)?.replace(/^CN=/u, '') || file;
   // Subjects can end alike, such as in an email address. Only the last to expire then gets the short name.
   const owners = new Map(all.map((one) => [shorten(one), one]));
-  const latest = Array.from(new Map(all.map((one) => [one.name, one])).values(), (one) => ({
+  return all.map((one) => ({
     ...one,
     name: owners.get(shorten(one)) === one ? shorten(one) : one.name.replaceAll('\n', ', '),
   }));
-  const inUse = latest.filter(({ is_ca, ends_at_ms }) => !is_ca || ends_at_ms > Date.now());
-  return inUse.length > 0 ? inUse : latest;
 }
 
 /** Nothing is sent after the handshake, so the certificate need not be trusted. */

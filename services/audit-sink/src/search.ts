@@ -30,6 +30,7 @@ import {
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
 import type { AuditSinkConfig } from './config.ts';
+import { listMissingFiles } from './file/missing-files.ts';
 import { findReach } from './reach.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
@@ -54,20 +55,26 @@ export function searchRoute(
   const readState = () => bus.consumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
   return route(
     logCopy ? auditSearchCopy : auditSearch,
-    async ({ with_reach: withReach, ...request }, call) => {
+    async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
       if (logPath === '-' || logFormat !== 'json') {
         const how = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
         throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
       }
       const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
       const reach = withReach ? await findReach(logPath, readState, waitMs) : undefined;
+      const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
+      const missing = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
       const page = await searchLog(
         logPath,
         request,
         Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
         known,
       );
-      return { ...page, ...(reach && { complete_until: reach }) };
+      return {
+        ...page,
+        ...(reach && { complete_until: reach }),
+        ...(missing > 0 && { missing_files: missing }),
+      };
     },
   );
 }

@@ -22,6 +22,7 @@ import { createStdoutBackend } from './backends/stdout.ts';
 import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts';
 import { createBacklogWatch } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
+import { withMissingFiles } from './file/missing-files.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
@@ -57,7 +58,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
   });
   const readVitals = withReadiness(health, async () => ({
-    ...(await readOfHost()),
+    ...(await withMissingFiles(config.logPath, await readOfHost())),
     webhook_records: await telemetry.countWebhookRecords(),
   }));
   // Standing down moves only the searches, because a sink on another host writes another log.

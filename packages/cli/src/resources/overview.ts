@@ -2,6 +2,7 @@ import type { Answer } from '@colonnade/api-client';
 import { tellAction } from '@colonnade/api-client/audit-sentences';
 import {
   AUDIT_KINDS,
+  describeMissingAuditFiles,
   describeProblem,
   MINION_STATES,
   OPTIONAL_SERVICES,
@@ -72,6 +73,10 @@ export const OVERVIEW = [
         if (page.complete_until !== undefined)
           session.out.note(
             `warning: the audit log is behind, so requests after ${page.complete_until} may be missing. Run "colonnade health".`,
+          );
+        if (page.missing_files !== undefined)
+          session.out.note(
+            `warning: ${describeMissingAuditFiles(Number(page.missing_files))}. Run "colonnade health".`,
           );
         return page;
       };

@@ -90,6 +90,8 @@ export const auditSearch = defineEndpoint({
     with_position: z.boolean().optional(),
     /** Wait briefly for the log to catch up with the stream, and return `complete_until` if it doesn't. */
     with_reach: z.boolean().optional(),
+    /** Also return `missing_files`. */
+    with_missing: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -106,6 +108,8 @@ export const auditSearch = defineEndpoint({
     unverified: int({ min: 0 }),
     /** The log is behind, and lacks the records that were stored after this time. */
     complete_until: z.string().optional(),
+    /** The number of log files that could not be searched, because they were moved or deleted. */
+    missing_files: int({ min: 1 }).optional(),
     next: z.string().optional(),
     /**
      * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may
@@ -120,3 +124,8 @@ export const auditSearchCopy = defineEndpoint({
   ...auditSearch,
   subject: subjectOf('audit-log', 'search-copy'),
 });
+
+export function describeMissingAuditFiles(count: number): string {
+  const files = count === 1 ? '1 file of the audit log was' : `${count} files of the audit log were`;
+  return `${files} moved or deleted, so searches may miss requests`;
+}

@@ -171,6 +171,13 @@ export const HEALTH_CHECKS = {
     alert: 'RootKeyIsAtRisk',
     summary: 'crypto-kms on @ may not get its root key at the next start.',
   },
+  restart: {
+    kind: 'service',
+    needs: ['vitals'],
+    when: 'a key, a certificate, a credentials file or the SQLite store is missing or damaged. [Recover it](../operate/troubleshooting.md#lost-files) before you restart the service',
+    alert: 'FilesAreLost',
+    summary: 'Do not restart @, because it has lost files that it needs to start.',
+  },
   provisioned: {
     kind: 'stream',
     needs: ['streams'],
@@ -387,8 +394,9 @@ export const HEALTH_CHECKS = {
       urgentMs: 7 * DAY_MS,
       urgentShare: 0.1,
       doctorMs: 30 * DAY_MS,
+      noticeMs: 180 * DAY_MS,
     },
-    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA',
+    when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA. The CA of `deploy` is listed under `warnings` from {noticeMs}',
     alert: 'OwnCertificateExpires',
     summary: 'The certificate @ expires within 14 days.',
   },
@@ -457,6 +465,8 @@ export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 /** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
 export const RESTART_NATS =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
+
+export const REPLACE_CA_PAGE = 'docs/operate/routine.md#replace-the-ca';
 
 /** Returns advice on enlarging a stream, for each kind of installation. */
 export function adviseMoreSpace(stream: 'events' | 'service_events' | 'audit'): string {

@@ -33,6 +33,16 @@ export const zVitals = z.object({
   certificates: z.array(
     z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int(), lifetime_ms: int().optional() }),
   ),
+  /** Sent after 0.5.0: the first few files that a restart could not use. `fault` completes a sentence about one. */
+  lost_files: z
+    .object({
+      pid: zAmount,
+      count: zAmount,
+      files: z.array(z.object({ path: z.string(), fault: z.string() })),
+    })
+    .optional(),
+  /** Sent only by audit-sink, after 0.5.0: how many log files were moved or deleted, and where the newest belongs. */
+  missing_audit_files: z.object({ count: zAmount, newest: z.string() }).optional(),
   /** The folders and certificate files that the process could not read. */
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
   /** The process's clock when it responded. */

@@ -87,12 +87,16 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   operation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
     query: zAuditFilter.extend(zPageQuery.shape).extend({ notes: zShowOrOmit, routine: zShowOrOmit }),
-    answer: pageOf(zAuditEntry).extend({ unverified: zCount, complete_until: zTime.optional() }),
+    answer: pageOf(zAuditEntry).extend({
+      unverified: zCount,
+      complete_until: zTime.optional(),
+      missing_files: zCount.optional(),
+    }),
     fields: {
       user: 'Only requests by this user.',
       verb: 'Only this verb, such as `update`.',

@@ -15,7 +15,7 @@ import {
 import type { z } from 'zod';
 
 type Requester = Pick<Bus, 'request'>;
-type Search = Omit<z.output<typeof auditSearch.request>, 'with_position' | 'with_reach'>;
+type Search = Omit<z.output<typeof auditSearch.request>, 'with_position' | 'with_reach' | 'with_missing'>;
 type Answer = z.output<typeof auditSearch.response>;
 type Page = Omit<Answer, 'position'>;
 type Answered = { answer: Answer; cursor: AuditCursor };
@@ -49,6 +49,7 @@ export async function searchAudit(bus: Requester, { after, ...search }: Search, 
     unverified: page.unverified + more.unverified,
     ...(oldest !== undefined && { oldest }),
     ...(page.complete_until !== undefined && { complete_until: page.complete_until }),
+    ...(page.missing_files !== undefined && { missing_files: page.missing_files }),
   };
 }
 
@@ -121,14 +122,16 @@ async function beginOtherLog(bus: Requester, search: Search, cursor: AuditCursor
 
 async function askLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
   const endpoint = ENDPOINTS[cursor.log];
-  const ask = (after: string, more?: { with_position: true; with_reach?: true }) =>
+  const ask = (after: string, more?: { with_position: true; with_reach?: true; with_missing?: true }) =>
     bus.request(endpoint, { ...search, ...(after && { after }), ...more }, call);
-  const askPage = () => ask(formatAuditCursor(cursor), { with_position: true });
+  const askPage = (more = {}) => ask(formatAuditCursor(cursor), { with_position: true, ...more });
+  const orWith = (more: object) => (thrown: unknown) =>
+    isEarlierRelease(thrown) ? askPage(more) : Promise.reject(thrown);
   const isFirstPage = cursor.place === undefined && cursor.position === undefined;
   const asked = isFirstPage
-    ? ask(formatAuditCursor(cursor), { with_position: true, with_reach: true }).catch((thrown: unknown) =>
-        isEarlierRelease(thrown) ? askPage() : Promise.reject(thrown),
-      )
+    ? askPage({ with_reach: true, with_missing: true })
+        .catch(orWith({ with_reach: true }))
+        .catch(orWith({}))
     : askPage();
   const answer = await asked.catch((thrown: unknown) => {
     // The earliest releases also reject `with_position`, and understand only `place`.

@@ -1,4 +1,10 @@
-import { type Exposed, isWholeSecret, parseEnv, readOutline } from '@colonnade/contracts';
+import {
+  describeMissingAuditFiles,
+  type Exposed,
+  isWholeSecret,
+  parseEnv,
+  readOutline,
+} from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { generatedNameOf, markersIn, sealedIn, writePath } from '@colonnade/value/outline';
 import { commandLine } from '../estate/command-line.ts';
@@ -21,11 +27,16 @@ export type Finding = { pillar: PillarRecord; secret: Secret; why: readonly Why[
 export type Found = { findings: Finding[]; limits: string[]; next: string | undefined };
 
 /** Describes what a page of the audit log lacks. */
-export function limitsOfAudit(page: { unverified: number; complete_until?: string | undefined }): string[] {
+export function limitsOfAudit(page: {
+  unverified: number;
+  complete_until?: string | undefined;
+  missing_files?: number | undefined;
+}): string[] {
   const { unverified, complete_until: reach } = page;
   return [
     ...(unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : []),
     ...(reach === undefined ? [] : [`The audit log is behind, so requests after ${reach} may be missing.`]),
+    ...(page.missing_files ? [`${describeMissingAuditFiles(page.missing_files)}.`] : []),
   ];
 }
 

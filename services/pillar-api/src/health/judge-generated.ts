@@ -1,6 +1,6 @@
+import { judgeOwnEnd } from '@colonnade/bus/judge-ends';
 import { type Finding, quantity } from '@colonnade/contracts';
 import type { Seen } from './evidence.ts';
-import { judgeOwnEnd } from './judge-ends.ts';
 
 /** Reports the values that the latest pass of any replica could not generate, and when the CAs expire. */
 export function judgeGenerated({ vitals, generator }: Seen): Finding[] {

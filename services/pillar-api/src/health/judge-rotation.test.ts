@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeOwnCertificates } from './judge-ends.ts';
+import { judgeOwnCertificates } from '@colonnade/bus/judge-ends';
 import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {

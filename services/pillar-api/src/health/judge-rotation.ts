@@ -1,6 +1,6 @@
+import { judgeEnd } from '@colonnade/bus/judge-ends';
 import { type Finding, HEALTH_CHECKS, type TlsReport, unknownState, type Vitals } from '@colonnade/contracts';
 import type { Seen } from './evidence.ts';
-import { judgeEnd } from './judge-ends.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNINGS = new Set([

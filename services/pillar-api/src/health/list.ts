@@ -1,4 +1,5 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
+import { judgeBackup, judgeOwnCertificates } from '@colonnade/bus/judge-ends';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { watchReferences } from './broken-references.ts';
 import { judgeStorage, type Seen, type Sources } from './evidence.ts';
@@ -8,7 +9,6 @@ import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } fro
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
 import { judgeDisks, judgeStoreDisk, judgeUnreadable } from './judge-disks.ts';
-import { judgeBackup, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeIssuers } from './judge-issuers.ts';
 import { judgeOutbox } from './judge-outbox.ts';
@@ -21,6 +21,7 @@ import { judgeLockedOut } from './locked-out-masters.ts';
 import { judgeMasterFaults } from './master-faults.ts';
 import { judgeMasterReports } from './master-reports.ts';
 import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
+import { missingAuditFiles } from './missing-audit-files.ts';
 import { judgeOlderMerges } from './older-merges.ts';
 import { refusedMinions } from './refused-minions.ts';
 import { rekeyedMinions } from './rekeyed-minions.ts';
@@ -46,6 +47,7 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'skipped_hook', part: 'hook-runner', run: ({ vitals }) => judgeSkippedHooks(vitals) },
   { name: 'disk', run: ({ vitals }) => judgeDisks(vitals) },
   { name: 'unknown', run: ({ vitals }) => judgeUnreadable(vitals) },
+  missingAuditFiles,
   { name: 'own_certificate', run: ({ vitals, notes }) => judgeOwnCertificates([...vitals, notes]) },
   { name: 'backup', run: ({ notes }) => judgeBackup(notes.lastBackup) },
   STREAM_CHECKS.provisioned,

@@ -1,10 +1,10 @@
+import { judgeEnd } from '@colonnade/bus/judge-ends';
 import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
 import { noteCredential } from '../identity/credentials.ts';
 import type { Events } from '../telemetry.ts';
 import type { Seen } from './evidence.ts';
-import { judgeEnd } from './judge-ends.ts';
 
 type Store = Pick<EstateStore, 'listTokens'>;
 

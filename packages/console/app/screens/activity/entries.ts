@@ -64,7 +64,11 @@ export async function readEntries(
 
 /** Returns the rows that say what a page of the audit log lacks. */
 function warningsOf(
-  { unverified, complete_until: reach }: { unverified: number; complete_until?: string | undefined },
+  {
+    unverified,
+    complete_until: reach,
+    missing_files: missing,
+  }: { unverified: number; complete_until?: string | undefined; missing_files?: number | undefined },
   at: string,
   cursor: string | undefined,
 ): Entry[] {
@@ -75,6 +79,9 @@ function warningsOf(
   return [
     ...(reach
       ? row('behind', `is behind, so requests after ${formatExact(reach)} may be missing`, 'colonnade health')
+      : []),
+    ...(missing
+      ? row('missing', `cannot find ${formatCount(missing, 'file')} of the log`, 'colonnade health')
       : []),
     ...(unverified > 0 ? row(`unverified ${cursor}`, skipped, 'colonnade audit verify') : []),
   ];

@@ -1,4 +1,3 @@
-import type { LastBackup } from '@colonnade/bus';
 import {
   type ExpiryStages,
   type Finding,
@@ -6,8 +5,10 @@ import {
   nearsEndAt,
   plural,
   quantity,
+  REPLACE_CA_PAGE,
   type Vitals,
 } from '@colonnade/contracts';
+import type { LastBackup } from '../deploy-notes.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -20,6 +21,7 @@ const ENDS = {
     'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
 };
 const NEW_CA = 'It is a CA. Replace it, and every certificate that it issued.';
+const CA_OF_DEPLOY = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
 
 /** Reports a certificate or token that is close to its end. It is urgent once it has expired, or from `urgentAtMs`. */
 export function judgeEnd(
@@ -64,11 +66,23 @@ export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>
   return Array.from(
     new Map(all.map((one) => [one.name, one])).values(),
     ({ name, is_ca, ends_at_ms, lifetime_ms }) =>
-      judgeOwnEnd(`of ${name}`, ends_at_ms, {
-        ...(is_ca && { detail: NEW_CA }),
-        lifetimeMs: lifetime_ms,
-      }),
+      is_ca && CA_OF_DEPLOY.test(name)
+        ? judgeCaOfDeploy(name, ends_at_ms)
+        : judgeOwnEnd(`of ${name}`, ends_at_ms, {
+            ...(is_ca && { detail: NEW_CA }),
+            lifetimeMs: lifetime_ms,
+          }),
   );
+}
+
+/** Replacing this CA involves every master, so a warning comes long before the problem. */
+function judgeCaOfDeploy(name: string, endsAtMs: number): Finding {
+  const detail = `${NEW_CA} See ${REPLACE_CA_PAGE}.`;
+  const finding = judgeOwnEnd(`of ${name}`, endsAtMs, { detail });
+  if (finding.problem || endsAtMs - Date.now() > HEALTH_CHECKS.own_certificate.limits.noticeMs)
+    return finding;
+  const day = new Date(endsAtMs).toISOString().slice(0, 10);
+  return { ...finding, warning: `The certificate of ${name} expires on ${day}. ${detail}` };
 }
 
 /** Reports a backup that is too old, unless the installation does not expect backups. */

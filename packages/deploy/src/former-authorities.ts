@@ -1,0 +1,63 @@
+// Finishes replacing a CA. Hosts are updated one at a time, so they must all have certificates from the new CA before
+// any of them stops trusting the old one.
+import { X509Certificate } from 'node:crypto';
+import { globSync } from 'node:fs';
+import { ColonnadeError } from '@colonnade/contracts';
+import { splitCertificates } from '@colonnade/service-kit/vitals';
+import { isOwnAuthority } from './certificates.ts';
+import { type Credential, isAuthority } from './credentials.ts';
+import type { Secrets } from './secrets.ts';
+
+export const isAuthorityCertificate = (name: string): boolean => isAuthority(name) && name.endsWith('.crt');
+
+/** The replaced CAs in a file such as `ca.crt`. Those that the operator added may still be needed, so they don't count. */
+export const listFormerAuthorities = (secrets: Secrets, file: string): string[] =>
+  splitCertificates(secrets.find(file) ?? '')
+    .slice(1)
+    .filter(isOwnAuthority);
+
+/** The names of the certificates that those CAs issued. */
+export function listIssuedByFormer(secrets: Secrets, file: string): string[] {
+  const former = listFormerAuthorities(secrets, file).map((pem) => new X509Certificate(pem));
+  return globSync('*.crt', { cwd: secrets.path('') }).filter((name) => {
+    const [leaf] = splitCertificates(secrets.get(name)).map((pem) => new X509Certificate(pem));
+    return leaf?.ca === false && former.some((ca) => leaf.checkIssued(ca));
+  });
+}
+
+/** Removes the certificates of replaced CAs so that they are reissued or, if there are none, removes those CAs. */
+export function retireFormerAuthorities(secrets: Secrets, file: string): void {
+  const issued = listIssuedByFormer(secrets, file);
+  for (const name of issued) secrets.remove(name);
+  if (issued.length > 0) return;
+  const former = listFormerAuthorities(secrets, file);
+  const kept = splitCertificates(secrets.get(file)).filter(
+    (pem, index) => index === 0 || !former.includes(pem),
+  );
+  secrets.put(file, kept.join('\n'));
+}
+
+/** @throws ColonnadeError `misconfigured` if the hosts have not completed the previous step */
+export function requireLastStepApplied(
+  secrets: Secrets,
+  renewed: readonly string[],
+  held: readonly Credential[],
+): void {
+  if (!renewed.some(isAuthorityCertificate)) return;
+  const behind = held.find(({ name, fits }) => name.endsWith('.crt') && !fits(secrets.find(name) ?? ''));
+  if (behind === undefined) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: a host does not have the current ${behind.name} yet. Run "colonnade deploy apply" without --renew first`,
+  );
+}
+
+/** Returns the next step for each CA that this run has worked on. */
+export function adviseOnFormerAuthorities(secrets: Secrets, renewed: readonly string[]): string[] {
+  return renewed.filter(isAuthority).flatMap((name) => {
+    const file = name.replace(/key$/u, 'crt');
+    if (listFormerAuthorities(secrets, file).length === 0) return [];
+    if (name === file) return `To stop trusting the old CA, apply with --renew ${file} once more.`;
+    return `Once everything trusts the new ${file}, apply with --renew ${file} to reissue the certificates.`;
+  });
+}

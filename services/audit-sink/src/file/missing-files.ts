@@ -1,0 +1,58 @@
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type LogPart, listLogParts } from '@colonnade/audit-log';
+import { ColonnadeError, type OwnVitals } from '@colonnade/contracts';
+import { readJournalEnd } from './journal-end.ts';
+
+/** Retention removes a log just before its journal, so a file counts only if it is still missing after this long. */
+const SETTLE_MS = 200;
+
+/**
+ * Lists the log files that another program has moved or deleted, oldest first. Their journals show where they belong.
+ * @param sinceMs leaves out the files whose last record was stored before this time
+ */
+export async function listMissingFiles(logPath: string, sinceMs = 0): Promise<string[]> {
+  const suspects = new Set((await listOrphans(logPath)).map(({ name }) => name));
+  if (suspects.size === 0) return [];
+  await sleep(SETTLE_MS);
+  const missing: string[] = [];
+  for (const { name, journal = '' } of await listOrphans(logPath)) {
+    if (suspects.has(name) && (await hasRecordsSince(journal, sinceMs)))
+      missing.push(path.join(path.dirname(logPath), name));
+  }
+  return missing;
+}
+
+/** Adds the missing files to the vitals, and never throws. */
+export async function withMissingFiles(logPath: string, vitals: OwnVitals): Promise<OwnVitals> {
+  if (logPath === '-') return vitals;
+  try {
+    const missing = await listMissingFiles(logPath);
+    const newest = missing.at(-1);
+    return newest ? { ...vitals, missing_audit_files: { count: missing.length, newest } } : vitals;
+  } catch (thrown) {
+    const cause = String((thrown as NodeJS.ErrnoException).code);
+    return { ...vitals, unreadable: [...(vitals.unreadable ?? []), { path: logPath, cause }] };
+  }
+}
+
+async function listOrphans(logPath: string): Promise<LogPart[]> {
+  try {
+    return (await listLogParts(logPath)).filter(({ log, journal }) => !log && journal);
+  } catch (thrown) {
+    // The writer creates the folder, and reports its loss.
+    if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return [];
+    throw thrown;
+  }
+}
+
+async function hasRecordsSince(journal: string, sinceMs: number): Promise<boolean> {
+  try {
+    const last = (await readJournalEnd(journal))?.last;
+    return last !== undefined && last.end > 0 && Number(last.storedAtNs / 1_000_000n) >= sinceMs;
+  } catch (thrown) {
+    // A damaged journal can't show that nothing is missing.
+    if (thrown instanceof ColonnadeError) return true;
+    throw thrown;
+  }
+}

@@ -1,0 +1,17 @@
+import type { Check } from '@colonnade/bus/health-checks';
+import { describeMissingAuditFiles } from '@colonnade/contracts';
+import type { Seen } from './evidence.ts';
+
+export const missingAuditFiles: Check<Seen> = {
+  name: 'audit_files',
+  part: 'audit-log',
+  warnsWhen: 'another program, such as logrotate, has moved or deleted a file of the audit log',
+  run: ({ vitals }) =>
+    Array.from(
+      new Map(vitals.flatMap(({ host, missing_audit_files: one }) => (one ? [[host, one]] : []))),
+      ([host, { count, newest }]) => ({
+        about: host,
+        warning: `On ${host}, ${describeMissingAuditFiles(count)}. Move ${count === 1 ? 'it' : 'the newest'} to ${newest} (with .gz added if it is compressed), and keep logrotate out of that folder. If it is gone, this warning ends when retention removes its journal.`,
+      }),
+    ),
+};
