@@ -83,7 +83,8 @@ test('a renamed audit log is reported until it is moved to where health says', a
 test('deleted keys and credentials are written back, and secrets survive the restart', async () => {
   const version = path.join(stack.dir, 'kms/keyring/pillars/v000001.json');
   const logins = services.map(({ name }) => secrets.busNkeyFiles[name]);
-  for (const file of [secrets.rootKeyFile, version, secrets.redisMergerPasswordFile, ...logins]) await rm(file);
+  for (const file of [secrets.rootKeyFile, version, secrets.redisMergerPasswordFile, ...logins])
+    await rm(file);
   const assertReadable = await storeSecret('meanwhile');
   await health.untilNamed('restart', /root-key is missing/u);
   await followAndRestart(await untilReported(services.length, /v000001\.json is missing/u));

@@ -1,4 +1,5 @@
 import type { TgtType } from '@colonnade/contracts';
+import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
 import type { WriteBatch, WriteResult } from './mutations/batch.ts';
 import type { MinionNotes } from './mutations/note-minions.ts';
@@ -137,4 +138,6 @@ export interface EstateStore
    * omit this method.
    */
   readDisk?(): Promise<{ freeBytes: number; totalBytes: number } | undefined>;
+  /** The file that holds the estate. Stores with a server have none. */
+  file?: NeededFile;
 }

@@ -30,4 +30,13 @@ export { moveToFolder, moveToStream } from './state/move.ts';
 export { COPY_FILE, type ReplicaOptions } from './state/replica.ts';
 export { readOrCreate, removeExpired, type State } from './state/state.ts';
 export { openStreamState } from './state/stream.ts';
-export { openKey, type RootKey, sealKey, toRootKey, versionRef, zKeyName, zSealedKey } from './versions.ts';
+export {
+  isSameVersion,
+  openKey,
+  type RootKey,
+  sealKey,
+  toRootKey,
+  versionRef,
+  zKeyName,
+  zSealedKey,
+} from './versions.ts';

@@ -1,6 +1,6 @@
 import { createHmac, createSecretKey, type KeyObject, randomBytes, randomFillSync } from 'node:crypto';
 import path from 'node:path';
-import { ColonnadeError, int, type KEY_STATES } from '@colonnade/contracts';
+import { ColonnadeError, decode, int, type KEY_STATES } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from './envelope.ts';
 import type { State } from './state/state.ts';
@@ -200,6 +200,16 @@ async function readVersion(state: State, dir: string, entry: string, name: strin
     'misconfigured',
     `${state.place(path.join(dir, entry))} contains a version that does not match its file name`,
   );
+}
+
+/**
+ * Whether a version file that has changed is still the same version, as it is after an erasure or a root key change.
+ * @throws ColonnadeError if it is damaged
+ */
+export function isSameVersion(content: Uint8Array, earlier: Uint8Array, root: RootKey | undefined): boolean {
+  const { name, version, kid, sealed, created_at_ms } = decode(zVersionFile, content);
+  if (root && sealed?.root === root.id) openKey(root, contextOf(name, version, kid), sealed).fill(0);
+  return created_at_ms === decode(zVersionFile, earlier).created_at_ms;
 }
 
 /** Whether the version is encrypted with neither the current nor the old root key. */

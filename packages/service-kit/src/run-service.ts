@@ -1,5 +1,9 @@
 import { ColonnadeError, warnOfCompatibility } from '@colonnade/contracts';
+import type { Settings } from './config.ts';
 import { useLastAddresses } from './last-addresses.ts';
+import { keepCopies } from './restart/copies.ts';
+import { needAtRestart, watchNeededFiles } from './restart/needed-files.ts';
+import { listSettingFiles } from './restart/setting-files.ts';
 import { retryStart } from './retry-start.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
@@ -16,6 +20,8 @@ export type Running = AsyncDisposable & { announce?: Readonly<Record<string, unk
  */
 export async function runService(options: {
   name: string;
+  /** The files that these settings name are checked for as long as the service runs. */
+  settings?: Settings;
   /** The file descriptor to log to. Defaults to 1, standard output. */
   logFd?: (env: NodeJS.ProcessEnv) => 1 | 2;
   start: (env: NodeJS.ProcessEnv, logger: Logger) => Promise<Running>;
@@ -33,11 +39,14 @@ export async function runService(options: {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);
     const running = await retryStart(() => options.start(process.env, logger), asked, logger);
+    needAtRestart(keepCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
+    const files = watchNeededFiles(logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await asked;
     logger.info({ signal }, 'stopping');
     setTimeout(() => process.exit(1), FORCE_EXIT_MS).unref();
+    await files[Symbol.asyncDispose]();
     await running?.[Symbol.asyncDispose]();
     await tracing?.[Symbol.asyncDispose]();
     logger.info({}, 'stopped');

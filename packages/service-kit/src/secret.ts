@@ -10,6 +10,10 @@ export function createSecret(text: string): Secret {
   return Object.freeze({ reveal: () => text, toString: hidden, toJSON: hidden, [inspect.custom]: hidden });
 }
 
+const privateFiles = new Set<string>();
+
+export const wasReadPrivately = (path: string): boolean => privateFiles.has(path);
+
 /**
  * Reads a secret file, which must be accessible only to its owner.
  * @param setting the environment variable that names the file
@@ -19,6 +23,7 @@ export function readPrivateFile(path: string, setting: string): Buffer {
   let mode: number;
   try {
     mode = statSync(path).mode & 0o777;
+    privateFiles.add(path);
     if ((mode & 0o077) === 0) return readFileSync(path);
   } catch (cause) {
     throw new ColonnadeError('misconfigured', `${setting}: ${path} cannot be read`, { cause });

@@ -1,8 +1,9 @@
 import { runService } from '@colonnade/service-kit';
-import { readKmsConfig } from './config.ts';
+import { kmsSettings, readKmsConfig } from './config.ts';
 import { createKms } from './service.ts';
 
 void runService({
   name: 'crypto-kms',
+  settings: kmsSettings,
   start: async (env, logger) => createKms(readKmsConfig(env), { logger }),
 });

@@ -1,8 +1,9 @@
 import { runService } from '@colonnade/service-kit';
-import { readHookRunnerConfig } from './config.ts';
+import { hookRunnerSettings, readHookRunnerConfig } from './config.ts';
 import { createHookRunner } from './service.ts';
 
 void runService({
   name: 'hook-runner',
+  settings: hookRunnerSettings,
   start: async (env, logger) => createHookRunner(readHookRunnerConfig(env), { logger, env }),
 });

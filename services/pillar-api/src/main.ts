@@ -1,8 +1,9 @@
 import { runService } from '@colonnade/service-kit';
-import { readPillarApiConfig } from './config.ts';
+import { readPillarApiConfig, settings } from './config.ts';
 import { createPillarApi } from './service.ts';
 
 void runService({
   name: 'pillar-api',
+  settings,
   start: (env, logger) => createPillarApi(readPillarApiConfig(env), logger),
 });

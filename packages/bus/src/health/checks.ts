@@ -2,6 +2,7 @@
 import type { Evidence } from '@colonnade/contracts';
 import type { Survey } from '../inspect.ts';
 import { type Backlog, judgeFlows } from './judge-flows.ts';
+import { judgeLostFiles } from './judge-lost-files.ts';
 import { judgeMembers } from './judge-members.ts';
 import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
 import { judgeLeaders, judgeServices } from './judge-services.ts';
@@ -20,6 +21,8 @@ type Seen = Survey & {
 };
 
 export const PROCESS_CHECKS: readonly Check<Seen>[] = [
+  // This comes first, because the advice for other problems may be to restart.
+  { name: 'restart', run: ({ vitals }) => judgeLostFiles(vitals) },
   {
     name: 'service',
     run: (seen) => judgeServices(seen.silent, seen.vitals, seen.notes.placement, seen.pinged),

@@ -54,7 +54,10 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
     },
     checkFile() {
       if (fileIdentity(path) !== before) {
-        throw new ColonnadeError('unavailable', 'the estate file was replaced while it was open');
+        throw new ColonnadeError(
+          'unavailable',
+          'the estate file was replaced while it was open. If the new file is the right one, restart pillar-api',
+        );
       }
     },
     close() {
@@ -74,7 +77,11 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
 
 function fileIdentity(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false });
-  if (stat === undefined) throw new ColonnadeError('unavailable', 'the estate file does not exist');
+  if (stat === undefined)
+    throw new ColonnadeError(
+      'unavailable',
+      'the estate file does not exist. If it was lost, keep pillar-api running, and run "colonnade status" to see how to recover it',
+    );
   return `${stat.dev}:${stat.ino}`;
 }
 

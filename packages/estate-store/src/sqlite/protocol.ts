@@ -36,6 +36,7 @@ export type Jobs = {
   swapSealed: { ask: readonly { pid: string; from: string; to: string }[]; answer: number };
   closeKids: { ask: readonly string[]; answer: undefined };
   writeRewrap: { ask: RewrapProgress; answer: undefined };
+  rescue: { ask: undefined; answer: undefined };
   ping: { ask: undefined; answer: undefined };
 };
 

@@ -6,6 +6,7 @@ import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
 import { createHealth, createMetrics, type Health, type Logger } from '@colonnade/service-kit';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { needAtRestart } from '@colonnade/service-kit/restart';
 import { VERSION } from '@colonnade/service-kit/version';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { readOidc } from '../auth/oidc.ts';
@@ -34,6 +35,7 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   const signInSetup = readSignInSetup(config, events.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
+  stack.use(needAtRestart(() => (store.file ? [store.file] : [])));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { keepCopies } from './copies.ts';
+
+function keep(file: string, content: string) {
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, content, { mode: 0o600 });
+  const [kept] = keepCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
+  assert.ok(kept);
+  assert.equal(kept.findFault(), undefined);
+  return kept;
+}
+
+test('accepts a renewed file, names each kind of damage, and writes the last good content back', async () => {
+  await using dir = await tempDir('copies');
+  const { path: file, findFault, writeBack } = keep(path.join(dir.path, 'key'), 'old -----END KEY');
+  const faults = ['renewed -----END KEY', 'cut off', ''].map((content) => {
+    writeFileSync(file, content);
+    return findFault();
+  });
+  assert.deepEqual(faults, [undefined, 'is damaged', 'is empty']);
+  chmodSync(file, 0o644);
+  assert.match(findFault() ?? '', /chmod 600/u);
+  rmSync(file);
+  assert.equal(findFault(), 'is missing');
+  await writeBack();
+  assert.deepEqual([findFault(), readFileSync(file, 'utf8')], [undefined, 'renewed -----END KEY']);
+});
+
+test('a key whose folder is not writable is saved elsewhere until it is back', async () => {
+  await using dir = await tempDir('copies');
+  const folder = path.join(dir.path, 'keys');
+  const { path: file, findFault, writeBack } = keep(path.join(folder, 'key'), 'the key');
+  rmSync(folder, { recursive: true });
+  writeFileSync(folder, '');
+  const [, spare = ''] = /cp -p (\S+)/u.exec(await writeBack().then(String, String)) ?? [];
+  assert.equal(readFileSync(spare, 'utf8'), 'the key');
+  rmSync(folder);
+  keep(file, 'the key');
+  assert.deepEqual([findFault(), existsSync(spare)], [undefined, false]);
+});

@@ -1,0 +1,100 @@
+import { readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdir, mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { replaceFile } from '../replace-file.ts';
+import { wasReadPrivately } from '../secret.ts';
+import type { NeededFile } from './needed-files.ts';
+
+export type FileRule = {
+  path: string;
+  /** The service refuses a file that other users can read. This is implied if `readPrivateFile` read it. */
+  isPrivate?: boolean;
+  /** Nobody can issue this file again, so if its folder is read-only, it is saved in a temporary one. */
+  isIrreplaceable?: boolean;
+  /** Judges new content, and returns its fault. Throwing means that the file is damaged. */
+  check?: ((content: Buffer, earlier: Buffer) => string | undefined) | undefined;
+  /** Whether the file went missing in the normal course of work. */
+  isRetired?: (() => boolean) | undefined;
+};
+
+type Copy = { content: Buffer; mode: number; version: string };
+
+const MISSING = 'is missing';
+const DAMAGED = 'is damaged';
+const PEM_END = '-----END ';
+
+export const checkJson = (content: Buffer): undefined => void JSON.parse(String(content));
+
+/** Keeps the last good content of small files in memory. A file stays needed even if `list` no longer returns it. */
+export function keepCopies(list: () => readonly FileRule[]): () => NeededFile[] {
+  const files = new Map<string, NeededFile>();
+  return () => {
+    for (const rule of list()) {
+      const forget = () => void files.delete(rule.path);
+      if (!files.has(rule.path)) files.set(rule.path, keepCopy(rule, forget));
+    }
+    return [...files.values()];
+  };
+}
+
+function keepCopy(rule: FileRule, forget: () => undefined): NeededFile {
+  let copy: Copy | undefined;
+  let spareDir: string | undefined;
+  return {
+    path: rule.path,
+    findFault() {
+      const found = examine(rule, copy);
+      if (typeof found === 'string') {
+        // If the file was never usable, the process started without it.
+        return copy === undefined || (found === MISSING && rule.isRetired?.()) ? forget() : found;
+      }
+      copy = found;
+      if (spareDir !== undefined) rmSync(spareDir, { recursive: true, force: true });
+      spareDir = undefined;
+      return undefined;
+    },
+    async writeBack() {
+      if (copy === undefined) return;
+      try {
+        await mkdir(path.dirname(rule.path), { recursive: true, mode: 0o700 });
+        await replaceFile(rule.path, copy.content, { mode: copy.mode, draft: draftOf(rule.path) });
+      } catch (cause) {
+        if (!rule.isIrreplaceable) throw cause;
+        spareDir ??= await mkdtemp(path.join(tmpdir(), 'colonnade-'));
+        const spare = path.join(spareDir, path.basename(rule.path));
+        await replaceFile(spare, copy.content, { mode: 0o600 });
+        // Under systemd, the process has its own /tmp.
+        const root = process.platform === 'linux' ? `/proc/${process.pid}/root` : '';
+        throw new Error(`${codeOf(cause)}, so copy it with "cp -p ${root}${spare} ${rule.path}"`, { cause });
+      }
+    },
+  };
+}
+
+/** @returns the file's current copy, or its fault */
+function examine(rule: FileRule, earlier: Copy | undefined): Copy | string {
+  try {
+    const stat = statSync(rule.path);
+    // Reading a pipe would block.
+    if (!stat.isFile()) return 'is not a file';
+    const version = `${stat.ino} ${stat.size} ${stat.mode} ${stat.ctimeMs}`;
+    if (version === earlier?.version) return earlier;
+    if ((rule.isPrivate || wasReadPrivately(rule.path)) && (stat.mode & 0o077) !== 0)
+      return 'is open to other users, and needs "chmod 600"';
+    const content = readFileSync(rule.path);
+    if (content.length === 0) return 'is empty';
+    if (earlier?.content.includes(PEM_END) && !content.includes(PEM_END)) return DAMAGED;
+    return (
+      (earlier && rule.check?.(content, earlier.content)) ?? { content, mode: stat.mode & 0o777, version }
+    );
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).syscall === undefined) return DAMAGED;
+    return codeOf(thrown) === 'ENOENT' ? MISSING : `cannot be read (${codeOf(thrown)})`;
+  }
+}
+
+const codeOf = (thrown: unknown) => (thrown as NodeJS.ErrnoException).code;
+
+/** The draft is hidden, because crypto-kms reads every other file in its folders. */
+const draftOf = (file: string) => path.join(path.dirname(file), `.tmp-${process.pid}-${path.basename(file)}`);

@@ -1,0 +1,105 @@
+// A process works from what it loaded at startup, so a lost file would go unnoticed until the next start.
+import { existsSync } from 'node:fs';
+import type { OwnVitals } from '@colonnade/contracts';
+import { startJob } from '../jobs/job.ts';
+import type { Logger } from '../telemetry.ts';
+
+export type NeededFile = {
+  path: string;
+  /** Completes a sentence about the file, such as "is missing", if a restart could not use it. */
+  findFault(): string | undefined;
+  /** Recreates the missing file from what the process still holds. */
+  writeBack(): Promise<void>;
+};
+
+type Source = () => readonly NeededFile[];
+
+const EVERY_MS = 10_000;
+/** A fault must last this long, because deployments remove and rewrite files just before a restart. */
+const CONFIRM_MS = 2000;
+const MAX_LISTED = 10;
+
+// Like the signal that restores the files, these belong to the whole process.
+const sources = new Set<Source>();
+let lost: { path: string; fault: string }[] = [];
+
+/** Adds files to the regular check, which `runService` runs. If two sources list a path, the first one counts. */
+export function needAtRestart(source: Source): Disposable {
+  sources.add(source);
+  return { [Symbol.dispose]: () => void sources.delete(source) };
+}
+
+export function listLostFiles(): OwnVitals['lost_files'] {
+  if (lost.length === 0) return undefined;
+  return { pid: process.pid, count: lost.length, files: lost.slice(0, MAX_LISTED) };
+}
+
+/** Checks the files regularly. Only SIGUSR2 writes them back, because someone may have deleted a key on purpose. */
+export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncDisposable {
+  // The first look takes the copies, so it must not wait for the job.
+  let suspects = findFaults();
+  let failures = new Map<string, string>();
+  let isAsked = false;
+  const job = startJob({
+    everyMs: EVERY_MS,
+    waitsFirst: true,
+    async run() {
+      if (isAsked) {
+        isAsked = false;
+        failures = await writeBackMissing(logger);
+      }
+      const earlier = new Set(suspects.map(({ path }) => path));
+      const reported = lost.length;
+      suspects = findFaults();
+      if (suspects.length === 0) failures.clear();
+      lost = suspects
+        .filter(({ path }) => earlier.has(path))
+        .map(({ path, fault }) => ({ path, fault: failures.get(path) ?? fault }));
+      if (lost.length > reported)
+        logger.error(
+          { ...listLostFiles() },
+          'do not restart: files are lost. SIGUSR2 writes missing ones back',
+        );
+      return suspects.length > 0 ? { pauseMs: CONFIRM_MS } : undefined;
+    },
+    logFailure: (err) => logger.error({ err }, 'the files that a restart needs could not be checked'),
+  });
+  const ask = () => {
+    isAsked = true;
+    job.wake();
+  };
+  process.on('SIGUSR2', ask);
+  return {
+    async [Symbol.asyncDispose]() {
+      await job.stop();
+      process.off('SIGUSR2', ask);
+      lost = [];
+    },
+  };
+}
+
+function findFaults(): (NeededFile & { fault: string })[] {
+  const files = new Map<string, NeededFile>();
+  for (const source of sources)
+    for (const file of source()) if (!files.has(file.path)) files.set(file.path, file);
+  return [...files.values()].flatMap((file) => {
+    const fault = file.findFault();
+    return fault === undefined ? [] : { ...file, fault };
+  });
+}
+
+/** @returns the fault of each file that could not be written */
+async function writeBackMissing(logger: Pick<Logger, 'warn'>): Promise<Map<string, string>> {
+  const failures = new Map<string, string>();
+  for (const { path, writeBack } of findFaults()) {
+    if (existsSync(path)) continue;
+    try {
+      await writeBack();
+      logger.warn({ file: path }, 'a lost file was written back');
+    } catch (err) {
+      logger.warn({ file: path, err }, 'a lost file could not be written back');
+      failures.set(path, `could not be written back (${(err as Error).message})`);
+    }
+  }
+  return failures;
+}
