@@ -288,6 +288,13 @@ groups:
         annotations:
           summary: "crypto-kms on {{ $labels.about }} may not get its root key at the next start."
           runbook: docs/reference/health.md
+      - alert: FilesAreLost
+        expr: max by (about) (colonnade_health_problem{check="restart"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Do not restart {{ $labels.about }}, because it has lost files that it needs to start."
+          runbook: docs/reference/health.md
       - alert: StreamIsMissing
         expr: max by (about) (colonnade_health_problem{check="provisioned"})
         for: 2m

@@ -74,7 +74,7 @@ test('a renamed audit log is reported until it is moved to where health says', a
   assert.equal(code, 0);
   const findPlace = async () => /\/\S+audit-\S+\.log/u.exec(await health.warnings())?.[0];
   await rename(`${stack.auditLog}.1`, await waitFor('the warning', findPlace, PATIENT));
-  assert.equal(await findPlace(), undefined);
+  await waitFor('the warning to end', async () => (await findPlace()) === undefined, PATIENT);
   assert.ok(await lists());
   assert.doesNotMatch((await colonnade('audit', 'list')).stderr, /moved or deleted/u);
   assert.equal((await colonnade('audit', 'verify', '--log', stack.auditLog)).code, 0);
