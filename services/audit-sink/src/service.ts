@@ -24,6 +24,7 @@ import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts
 import { createBacklogWatch } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { readShortfall } from './file/shortfall.ts';
+import { withMissingFiles } from './file/missing-files.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createKnownStretches, searchRoute } from './search.ts';
@@ -61,7 +62,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   });
   const readVitals = withReadiness(health, async () => ({
     ...dateGuard?.vitals(),
-    ...(await readOfHost()),
+    ...(await withMissingFiles(config.logPath, await readOfHost())),
     webhook_records: await telemetry.countWebhookRecords(),
     ...(await readShortfall(config)),
   }));

@@ -7,6 +7,7 @@ import { createHealth, createMetrics, type Health, type Logger } from '@colonnad
 import { startDateGuard } from '@colonnade/service-kit/date-guard';
 import { startFitness } from '@colonnade/service-kit/fitness';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { needAtRestart } from '@colonnade/service-kit/restart';
 import { VERSION } from '@colonnade/service-kit/version';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { readOidc } from '../auth/oidc.ts';
@@ -37,6 +38,7 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
   const dateGuard = stack.use(await startDateGuard(rememberInStore(store), logger));
+  stack.use(needAtRestart(() => (store.file ? [store.file] : [])));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);

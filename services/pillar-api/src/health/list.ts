@@ -1,4 +1,5 @@
 import { type Check, PROCESS_CHECKS, STREAM_CHECKS } from '@colonnade/bus/health-checks';
+import { judgeBackup, judgeOwnCertificates } from '@colonnade/bus/judge-ends';
 import { judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
 import { shortAuditRetention } from './audit-retention.ts';
 import { watchReferences } from './broken-references.ts';
@@ -10,7 +11,6 @@ import { judgeFailedEvents, judgeGeneration, judgeHooks, judgeSkippedHooks } fro
 import { judgeBridge } from './judge-bridge.ts';
 import { judgeBridgeKeys } from './judge-bridge-keys.ts';
 import { judgeDisks, judgeStoreDisk, judgeUnreadable } from './judge-disks.ts';
-import { judgeBackup, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeIssuers } from './judge-issuers.ts';
 import { judgeOutbox } from './judge-outbox.ts';
@@ -23,6 +23,7 @@ import { judgeLockedOut } from './locked-out-masters.ts';
 import { judgeMasterFaults } from './master-faults.ts';
 import { judgeMasterReports } from './master-reports.ts';
 import { judgeFailedMinions, judgeGap, judgeRejected } from './minion-problems.ts';
+import { missingAuditFiles } from './missing-audit-files.ts';
 import { judgeOlderMerges } from './older-merges.ts';
 import { refusedMinions } from './refused-minions.ts';
 import { rekeyedMinions } from './rekeyed-minions.ts';
@@ -49,6 +50,7 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'skipped_hook', part: 'hook-runner', run: ({ vitals }) => judgeSkippedHooks(vitals) },
   { name: 'disk', run: ({ vitals }) => judgeDisks(vitals) },
   { name: 'unknown', run: ({ vitals }) => judgeUnreadable(vitals) },
+  missingAuditFiles,
   { name: 'own_certificate', run: ({ vitals, notes }) => judgeOwnCertificates([...vitals, notes]) },
   { name: 'backup', run: ({ notes }) => judgeBackup(notes.lastBackup) },
   STREAM_CHECKS.provisioned,
