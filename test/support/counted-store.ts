@@ -1,0 +1,58 @@
+import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import type { TestContext } from 'node:test';
+import { type EstateStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
+import { MongoClient } from 'mongodb';
+import { mongoForTests } from './mongo.ts';
+import { tempDir } from './temp.ts';
+
+/** An empty estate that tells how much its database has to read. */
+export type CountedStore = AsyncDisposable & {
+  store: EstateStore;
+  /** Counts the rows and index entries that the database visits, even if it doesn't return them. */
+  count(run: () => Promise<unknown>): Promise<number>;
+};
+
+const PATIENCE_MS = 60_000;
+const COUNTED_QUERY = /FROM (?:pillars|pillar_versions|former)\s+(?:INDEXED BY \w+\s+)?WHERE/gu;
+
+/** Counts only pillars and history, by adding a condition that SQLite evaluates for every row. */
+export async function openCountedSqlite(t: TestContext): Promise<CountedStore> {
+  let visited = 0;
+  const { prepare } = DatabaseSync.prototype;
+  const known = new WeakSet<DatabaseSync>();
+  t.mock.method(DatabaseSync.prototype, 'prepare', function (this: DatabaseSync, sql: string) {
+    if (!known.has(this)) this.function('visit', () => ++visited);
+    known.add(this);
+    return prepare.call(this, sql.replace(COUNTED_QUERY, '$& visit() AND'));
+  });
+  await using stack = new AsyncDisposableStack();
+  const dir = stack.use(await tempDir('counted'));
+  const store = stack.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
+  const count: CountedStore['count'] = async (run) => {
+    visited = 0;
+    await run();
+    return visited;
+  };
+  return Object.assign(stack.move(), { store, count });
+}
+
+export async function openCountedMongo(): Promise<CountedStore> {
+  await using stack = new AsyncDisposableStack();
+  const { url, user, password, freshDatabase } = stack.use(await mongoForTests());
+  const place = { url, user, password, database: freshDatabase(), selectTimeoutMs: PATIENCE_MS };
+  const patience = { writeTimeoutMs: PATIENCE_MS, operationTimeoutMs: PATIENCE_MS };
+  const store = stack.use(await openMongoStore({ ...place, ...patience }));
+  const client = stack.use(new MongoClient(url, user ? { auth: { username: user, password } } : {}));
+  const db = client.db(place.database);
+  const count: CountedStore['count'] = async (run) => {
+    const profile = await db.createCollection('system.profile', { capped: true, size: 2 ** 24 });
+    await db.command({ profile: 2 });
+    await run();
+    await db.command({ profile: 0 });
+    const entries = await profile.find().toArray();
+    await profile.drop();
+    return entries.reduce((sum, one) => sum + (one.keysExamined ?? 0) + (one.docsExamined ?? 0), 0);
+  };
+  return Object.assign(stack.move(), { store, count });
+}
