@@ -98,8 +98,6 @@ export const LIMITS = {
   batchBytes: 1024 * 1024,
   /** Changes in one preview. */
   previewChanges: 200,
-  /** Versions read to restore a scope or to explain the past. */
-  scopeVersions: 20_000,
   /** Lifetime of the sign-in link that `npm start` prints. */
   consoleCodeMs: 3_600_000,
   /** Concurrent audit log searches per audit-sink. */

@@ -40,7 +40,9 @@ export type ViewRows = Omit<
 /** Selects pillars by pid or by scope. */
 type PillarPick =
   | { pid: readonly string[] }
-  | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true };
+  | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true }
+  /** Only the outlines that users wrote, which have an index of their own. */
+  | { pillarenv: readonly string[]; hasOutline: true; tick?: { above: number } };
 
 /** These reads are not paginated, so callers ask for a few hundred keys at a time. */
 export interface PickReads {

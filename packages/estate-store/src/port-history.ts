@@ -1,15 +1,8 @@
 import type { RecordsWithHistory, State } from './records/former.ts';
+import type { NewestAsk } from './records/history-rows.ts';
 import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars.ts';
 import type { Clock } from './records/traces.ts';
 import type { Page, PageRequest } from './rules/page.ts';
-
-/** A consistent read of every version of every pillar that was ever in a scope. */
-export type ScopeHistory = {
-  clock: Clock;
-  historyFloor: HistoryFloor;
-  /** Sorted by pid and tick, or undefined if there are more than the limit. */
-  marks: readonly VersionMark[] | undefined;
-};
 
 /** A consistent page of a scope's pillars, with their past and current states. */
 export type ScopePage = {
@@ -50,19 +43,18 @@ export interface HistoryStore {
   getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
   /** Lists the last version of each deleted pillar, in pid order. A short or empty page is not necessarily the last. */
   listDeleted(filter: { name?: string }, page: PageRequest): Promise<Page<PillarVersion>>;
-  /** Returns at most `limit` versions, restricted to `pids` if given. */
-  readScopeHistory(
-    pillarenv: string,
-    options: { pids: readonly string[] | undefined; limit: number },
-  ): Promise<ScopeHistory>;
-  /**
-   * Like `readScopeHistory`, but paginated for scopes of any size. Returns at most `limit` pillars after the given pid.
-   */
+  /** Lists the versions that entered, changed in or left these scopes. A short page is the last. */
+  listNewestChanges(scopes: readonly string[], ask: Omit<NewestAsk, 'fromTick'>): Promise<readonly VersionMark[]>;
+  /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
+  keepOutlined(pids: readonly string[]): Promise<readonly string[]>;
+  /** Lists every pillar that was in a scope at this tick or later, in order, and possibly some that left earlier. */
+  listScopePids(pillarenv: string, since: number): Promise<readonly string[]>;
+  /** Returns at most `limit` of the pillars that were ever in a scope, restricted to `pids` if given. */
   readScopePage(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; at: number; after: string | undefined; limit: number },
   ): Promise<ScopePage>;
-  /** Returns the first tick after the given time (epoch ms) that changed any current or former pillar of the scope. */
+  /** Returns the first tick after the given time (epoch ms) that changed the scope, or moved a former pillar of it. */
   findScopeChange(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; afterMs: number },

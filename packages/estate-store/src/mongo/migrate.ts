@@ -5,6 +5,7 @@ import { Long } from 'mongodb';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { checkNotNewer } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
+import { addHistoryIndexes } from './history-indexes.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
 import { findForeignUse } from './ownership.ts';
 import { addCollections, addEvidence, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
@@ -31,6 +32,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
   }
   await addCollections(connection.db);
   await addIndexes(connection.db);
+  await addHistoryIndexes(connection.db);
   connection.rights.toEvidence = await addEvidence(connection.db);
 }
 

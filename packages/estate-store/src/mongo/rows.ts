@@ -1,96 +1,16 @@
 import { canonicalText } from '@colonnade/value';
 import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
 import type { PillarRecord } from '../records/pillars.ts';
-import {
-  FIELDS,
-  type Kind,
-  keyFieldsOf,
-  keyOf,
-  type RowOf,
-  snakeCase,
-  type Table,
-} from '../records/records.ts';
-import type { Query, Range, Rows, Where } from '../records/rows.ts';
-import { readText } from '../records/text.ts';
+import { keyOf, type RowOf, type Table } from '../records/records.ts';
+import type { Query, Rows } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
-import { minionCursor, readMinionCursor } from '../rules/page.ts';
 import { REVIEW_STEP } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, HistoryDocument, Tables } from './connection.ts';
-import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
+import { fromPillar, toNumber, toPillar } from './documents.ts';
+import { createHistoryRows } from './history-rows.ts';
+import { addAfter, fieldsOf, filterOf, indexFor, type Keys, nameOf, ownIndex, toRow } from './queries.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
-
-/** The maximum number of versions scanned for one page of pids. A pillar can have many versions in a scope. */
-const ROWS_AT_ONCE = 1000;
-
-type Keys = Readonly<Record<string, 1>>;
-
-const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
-  number: toNumber,
-  count: toNumber,
-  time: (date: Date) => date.getTime(),
-  minions: (keys: readonly string[]) => keys.map(readMinionCursor),
-  json: readText,
-};
-
-const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
-  number: Long.fromNumber,
-  time: (ms: number) => new Date(ms),
-  list: (items: readonly string[]) => [...items],
-  minions: (minions: readonly { master: string; id: string }[]) => minions.map(minionCursor),
-};
-
-/** Whether the table uses its key as `_id`. A `master/id` key is also stored as two separate fields. */
-const isNamed = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
-
-function nameOf(table: Table, name: string): string {
-  if (isNamed(table) && keyFieldsOf(table)[0] === name && name !== 'master') return '_id';
-  return snakeCase(name).replace(/_ms$/u, '');
-}
-
-/** The indexed fields of each table. A query uses the first one that it filters on, or else the key index. */
-const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
-  collections: { parentId: INDEX.collectionParent },
-  minions: { collections: INDEX.minionCollections },
-  inventories: { accepted: INDEX.inventoryState },
-  minion_states: {
-    isRejected: INDEX.minionRejected,
-    state: INDEX.minionState,
-    rekeyedAtMs: INDEX.minionRekeyed,
-  },
-  tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
-  proposals: { state: INDEX.proposalState },
-  pillars: {
-    hasOutline: INDEX.pillarOutline,
-    pillarenv: INDEX.pillarEnv,
-    tgtId: INDEX.pillarKey,
-    ofMaster: INDEX.pillarMaster,
-    name: INDEX.pillarName,
-  },
-  versions: { pid: INDEX.version },
-};
-
-const ownIndex = (table: Table): Keys =>
-  Object.fromEntries(keyFieldsOf(table).map((name) => [nameOf(table, name), 1 as const]));
-
-function indexFor(table: Table, where: Where): Keys {
-  const found = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
-  return found?.[1] ?? ownIndex(table);
-}
-
-function toRow<T extends Table>(table: T, document: Document): RowOf[T] {
-  if (table === 'pillars') return toPillar(document) as RowOf[T];
-  if (table === 'versions') return toVersion(document as never) as RowOf[T];
-  const row: Record<string, unknown> = {};
-  for (const { name, kind, missing } of FIELDS[table]) {
-    const found = document[nameOf(table, name)] ?? undefined;
-    const read = READ[kind];
-    if (found !== undefined) row[name] = read === undefined ? found : read(found as never);
-    // Documents written by earlier releases lack the lists that were added later.
-    else if (missing !== 'left out') row[name] = kind === 'plain' ? [] : undefined;
-  }
-  return row as RowOf[T];
-}
 
 /** Builds the document for a complete row whose values are already in stored form. */
 export function toDocument(table: Table, row: object): Document {
@@ -101,70 +21,6 @@ export function toDocument(table: Table, row: object): Document {
   }
   const id = table === 'outbox' ? { _id: new ObjectId() } : { _id: keyOf(table, row) };
   return { ...id, ...fieldsOf(table, row, () => true) };
-}
-
-function fieldsOf(table: Table, row: object, isWanted: (name: string) => boolean): Document {
-  const document: Document = {};
-  for (const { name, kind, missing } of FIELDS[table]) {
-    const field = (row as Record<string, unknown>)[name];
-    const write = WRITE[kind];
-    if (!isWanted(name) || (field === undefined && missing === 'left out')) continue;
-    document[nameOf(table, name)] =
-      field === undefined ? null : write === undefined ? field : write(field as never);
-  }
-  return document;
-}
-
-const OPERATORS: { readonly [O in keyof Range]-?: string } = {
-  above: '$gt',
-  from: '$gte',
-  upTo: '$lte',
-  below: '$lt',
-  begins: '$regex',
-  contains: '',
-  like: '$regex',
-};
-
-function filterOf(table: Table, where: Where): Document {
-  const filter: Document = {};
-  for (const [name, wanted] of Object.entries(where)) {
-    if (wanted === undefined) continue;
-    const field = nameOf(table, name);
-    const pack = (one: unknown) => packCondition(table, name, one);
-    if (Array.isArray(wanted)) filter[field] = { $in: wanted };
-    else if (typeof wanted !== 'object') filter[field] = pack(wanted);
-    else {
-      const limits = Object.entries(wanted).flatMap(([operator, limit]) => {
-        if (limit === undefined || operator === 'contains') return [];
-        if (operator === 'like') return [[OPERATORS.like, inEitherCase(escaped(String(limit)))]];
-        const begins = operator === 'begins' ? `^${escaped(String(limit))}` : pack(limit);
-        return [[OPERATORS[operator as keyof Range], begins]];
-      });
-      if (limits.length > 0) filter[field] = Object.fromEntries(limits);
-    }
-  }
-  return filter;
-}
-
-function packCondition(table: Table, name: string, wanted: unknown): unknown {
-  const kind = FIELDS[table].find((field) => field.name === name)?.kind;
-  if (kind === 'number') return Long.fromNumber(wanted as number);
-  return kind === 'time' ? new Date(wanted as number) : wanted;
-}
-
-const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
-const inEitherCase = (pattern: string) =>
-  pattern.replace(/[A-Za-z]/gu, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`);
-
-/** Restricts the filter to keys that sort after `after`. */
-function addAfter(table: Table, filter: Document, after: string): Document {
-  if (keyFieldsOf(table).length === 1) {
-    const name = nameOf(table, keyFieldsOf(table)[0] as string);
-    return { ...filter, [name]: { $gt: after } };
-  }
-  const { master, id } = readMinionCursor(after);
-  const range = { $gte: master, ...(filter.master === undefined ? {} : { $eq: filter.master }) };
-  return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }
 
 /**
@@ -235,8 +91,8 @@ export function createRows(tables: Tables, within: object) {
         skip,
         // Without a filter, the sort order selects the index, and MongoDB would log a warning for each hint.
         ...(Object.keys(wanted).length === 0 ? {} : { hint: indexFor(table, where) }),
-        // Few indexes order pillars by pid, and a page may exceed MongoDB 5.0's limit for sorting in memory.
-        ...(table === 'pillars' ? { allowDiskUse: true } : {}),
+        // Few indexes order these tables by key, and a page may exceed MongoDB 5.0's limit for sorting in memory.
+        ...(table === 'pillars' || table === 'former' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
       };
       return (await of(table).find(wanted, options).toArray()).map((document) => toRow(table, document));
@@ -331,27 +187,6 @@ export function createRows(tables: Tables, within: object) {
       const floor = { $max: { floor: Long.fromNumber(tick), floor_at: new Date(atMs) } };
       await tables.meta.updateOne({ _id: 'history' }, floor, { ...within, upsert: true, hint: INDEX.id });
     },
-    async findStood(pillarenv, { pids: only, after, limit }) {
-      const named = only === undefined ? {} : { $in: [...only] };
-      const wanted = { pillarenv, pid: { $gt: after ?? '', ...named } };
-      const options = {
-        ...within,
-        hint: INDEX.versionEnv,
-        sort: INDEX.versionEnv,
-        projection: { _id: 0, pid: 1 },
-      };
-      const found = await tables.versions.find(wanted, { ...options, limit: ROWS_AT_ONCE }).toArray();
-      const all = [...new Set(found.map(({ pid }) => pid))];
-      const pids = all.slice(0, limit);
-      const isLast = found.length < ROWS_AT_ONCE && all.length <= limit;
-      return { pids, next: isLast ? undefined : pids.at(-1) };
-    },
-    async findChange(pids, afterMs) {
-      const later = { pid: { $in: [...pids] }, updated_at: { $gt: new Date(afterMs) } };
-      const options = { ...within, hint: INDEX.version, projection: { tick: 1 }, sort: { tick: 1 } } as const;
-      const found = await tables.versions.findOne(later, options);
-      return found === null ? undefined : toNumber(found.tick);
-    },
     async noteTokenUse(id, atMs) {
       // $max also works on null, which MongoDB sorts before any date.
       const change = { $max: { last_used_at: new Date(atMs) } };
@@ -373,5 +208,6 @@ export function createRows(tables: Tables, within: object) {
         .filter(({ value }) => contains === undefined || canonicalText(value).includes(contains));
       return { rows: rows.slice(0, limit), last: end?.pid };
     },
+    ...createHistoryRows(tables, within),
   } satisfies Rows;
 }

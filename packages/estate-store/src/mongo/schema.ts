@@ -7,7 +7,7 @@ import { isUnauthorized, OTHER_INDEX } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
 import { EVIDENCE_TABLES, isEvidence, TABLE_NAMES } from './table-names.ts';
 
-type Keys = Record<string, 1>;
+type Keys = Record<string, 1 | -1>;
 
 /**
  * Every query with more than one equality or list condition passes one of these indexes as a hint. If the index is
@@ -22,6 +22,14 @@ export const INDEX = {
   pillarName: { name: 1, pid: 1 },
   version: { pid: 1, tick: 1 },
   versionEnv: { pillarenv: 1, pid: 1, tick: 1 },
+  versionTick: { pillarenv: 1, tick: 1, pid: -1 },
+  versionTime: { pillarenv: 1, updated_at: 1 },
+  versionOutline: { has_outline: 1, pid: 1 },
+  relocationTick: { tick: 1, pid: -1 },
+  relocationTime: { updated_at: 1 },
+  deletion: { op: 1, pid: 1, name: 1 },
+  formerTick: { tick: 1 },
+  pillarOutlineEnv: { pillarenv: 1, tick: 1 },
   pillarMaster: { of_master: 1, pid: 1 },
   pillarOutline: { has_outline: 1, pid: 1 },
   collectionParent: { parent_id: 1 },
@@ -43,6 +51,9 @@ export const INDEX = {
   sealed: { is_secret: 1, kid: 1, pid: 1, tick: 1 },
   importKid: { kid: 1 },
 } as const satisfies Record<string, Keys>;
+
+/** Matches `move` and `restore`. It is a range because a partial index in MongoDB 5.0 cannot have a list. */
+export const IS_RELOCATION = { op: { $gte: 'move', $lte: 'restore' } };
 
 /** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
 const WRITER_KEPT_S = 24 * 60 * 60;

@@ -10,9 +10,10 @@ import { checkLimit, type PageRequest } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
 import { findMoves, readReasons, readStates } from './former.ts';
 import { createStateReads, type StateReads } from './minion-states.ts';
+import { listNewestChanges } from './newest-changes.ts';
 import { createPickReads } from './picks.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
-import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
+import { findScopeChange, listScopePids, readScopePage } from './scope-history.ts';
 
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
@@ -21,9 +22,9 @@ type Reads = RecordReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
-    | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
+    | ('listScopePids' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
-    | 'wasApplied'
+    | ('wasApplied' | 'listNewestChanges' | 'keepOutlined')
     | 'getLease'
   >;
 
@@ -70,7 +71,9 @@ export function createReads(
         return found;
       }),
     listDeleted: (filter, page) => readMoment((rows) => listDeleted(rows, filter, page)),
-    readScopeHistory: (scope, ask) => readMoment((rows, clock) => readScopeHistory(rows, clock, scope, ask)),
+    listNewestChanges: (scopes, ask) => read((rows) => listNewestChanges(rows, scopes, ask)),
+    keepOutlined: (pids) => read((rows) => rows.keepOutlined(pids)),
+    listScopePids: (scope, since) => readMoment((rows) => listScopePids(rows, scope, since)),
     readScopePage: (scope, ask) => readMoment((rows, clock) => readScopePage(rows, clock, scope, ask)),
     findScopeChange: (scope, ask) => readMoment((rows, clock) => findScopeChange(rows, clock, scope, ask)),
     readStates: (table, key) => readMoment((rows) => readStates(rows, table, key)),

@@ -1,83 +1,64 @@
-import type { HistoryStore, ScopeHistory, ScopePage } from '../port-history.ts';
-import type { VersionMark } from '../records/pillars.ts';
+// Consistent reads of a scope's history: the pillars that were in it, and their versions without values.
+import type { HistoryStore, ScopePage } from '../port-history.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 
-/** Consistent reads of a scope's history: the pillars that were ever in it, and their versions without values. */
+type PageAsk = Parameters<HistoryStore['readScopePage']>[1];
 
-/** The number of pillars whose versions are read in one query. */
 const PIDS_AT_ONCE = 500;
-/** If pillars average at most this many versions, one query reads them all. */
-const VERSIONS_EACH = 10;
 
-export async function readScopeHistory(
-  rows: Rows,
-  { incarnation, tick }: Clock,
-  pillarenv: string,
-  { pids: only, limit }: Parameters<HistoryStore['readScopeHistory']>[1],
-): Promise<ScopeHistory> {
-  const known = { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor() };
-  const marks: VersionMark[] = [];
-  for await (const pids of readPidsEverInScope(rows, pillarenv, only)) {
-    marks.push(...(await rows.find('marks', { where: { pid: pids }, limit: limit - marks.length + 1 })));
-    if (marks.length > limit) return { ...known, marks: undefined };
-  }
-  return { ...known, marks };
-}
-
-async function* readPidsEverInScope(rows: Rows, pillarenv: string, only: readonly string[] | undefined) {
-  let after: string | undefined;
-  do {
-    const { pids, next } = await rows.findStood(pillarenv, { pids: only, after, limit: PIDS_AT_ONCE });
-    if (pids.length > 0) yield pids;
-    after = next;
-  } while (after !== undefined);
-}
-
-export async function readScopePage(
-  rows: Rows,
-  { incarnation, tick }: Clock,
-  pillarenv: string,
-  ask: Parameters<HistoryStore['readScopePage']>[1],
-): Promise<ScopePage> {
-  const { pids, next } = await rows.findStood(pillarenv, ask);
-  const max = pids.length * VERSIONS_EACH;
-  const all = await rows.find('marks', { where: { pid: pids }, limit: max + 1 });
-  const marks: VersionMark[] = [];
-  if (all.length <= max) {
-    for (const versions of Map.groupBy(all, ({ pid }) => pid).values()) marks.push(...pick(versions, ask.at));
-  } else {
-    // The histories are long, so look up just three versions of each pillar by key.
-    for (const pid of pids) {
-      const first = await rows.find('marks', { where: { pid }, limit: 1 });
-      const then = { pid, tick: { upTo: ask.at } };
-      const before = await rows.find('marks', { where: then, order: 'last', limit: 1 });
-      const last = await rows.find('marks', { where: { pid }, order: 'last', limit: 1 });
-      marks.push(...pick([...first, ...before, ...last], ask.at));
-    }
-  }
+export async function readScopePage(rows: Rows, { incarnation, tick }: Clock, pillarenv: string, ask: PageAsk): Promise<ScopePage> {
+  const { pids, next } = await findPids(rows, pillarenv, ask);
+  const newest = await rows.findEnds(pids, 'last');
+  const changed = newest.filter(({ op }) => op !== 'create');
+  const later = changed.filter((mark) => mark.tick > ask.at);
+  const found = [
+    ...(await rows.findEnds(changed.map(pidOf), 'first')),
+    ...(await rows.findEnds(later.map(pidOf), 'last', ask.at)),
+    ...newest,
+  ];
+  const byPid = Map.groupBy(found, pidOf);
+  const marks = pids.flatMap((pid) => byPid.get(pid)?.filter((one, i, all) => one.tick !== all[i - 1]?.tick) ?? []);
   return { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor(), marks, next };
 }
 
-/**
- * Picks the first version, the last one up to a tick, and the newest, without duplicates. `versions` must be sorted.
- */
-function pick(versions: readonly VersionMark[], at: number): VersionMark[] {
-  const then = versions.findLast(({ tick }) => tick <= at);
-  const kept = [versions[0], then, versions.at(-1)].filter((one) => one !== undefined);
-  return [...new Map(kept.map((one) => [one.tick, one])).values()];
+async function findPids(rows: Rows, pillarenv: string, { pids: only, after = '', limit }: PageAsk) {
+  if (only === undefined) return await rows.findStood(pillarenv, after, limit);
+  const rest = [...new Set(only)].filter((pid) => pid > after);
+  const pids = (await rows.keepStood(rest, [pillarenv])).sort();
+  return { pids: pids.slice(0, limit), next: pids.length > limit ? pids[limit - 1] : undefined };
+}
+
+export async function listScopePids(rows: Rows, pillarenv: string, since: number): Promise<string[]> {
+  const changed = await findChanges(rows, pillarenv, 'tick', since);
+  return [...new Set([...(await rows.findStanding(pillarenv)), ...changed.map(pidOf)])].sort();
 }
 
 export async function findScopeChange(
   rows: Rows,
   { incarnation, tick }: Clock,
   pillarenv: string,
-  { pids: only, afterMs }: Parameters<HistoryStore['findScopeChange']>[1],
+  { pids, afterMs }: Parameters<HistoryStore['findScopeChange']>[1],
 ): ReturnType<HistoryStore['findScopeChange']> {
-  let first: number | undefined;
-  for await (const pids of readPidsEverInScope(rows, pillarenv, only)) {
-    const found = await rows.findChange(pids, afterMs);
-    first = Math.min(first ?? Number.POSITIVE_INFINITY, found ?? Number.POSITIVE_INFINITY);
+  const only = pids && new Set(pids);
+  const first = (await findChanges(rows, pillarenv, 'updatedAtMs', afterMs))
+    .filter(({ pid }) => only?.has(pid) ?? true)
+    .reduce((least, one) => Math.min(least, one.tick), Infinity);
+  return { clock: { incarnation, tick }, tick: first === Infinity ? undefined : first };
+}
+
+/** Finds each pillar's first later version in the scope, and its first later move if it was ever there. */
+async function findChanges(rows: Rows, pillarenv: string, field: 'tick' | 'updatedAtMs', above: number) {
+  const found = await rows.findLater([pillarenv], field, above);
+  const relocated = await rows.findLater('relocations', field, above);
+  while (relocated.length > 0) {
+    const some = relocated.splice(-PIDS_AT_ONCE);
+    const stood = new Set(await rows.keepStood(some.map(pidOf), [pillarenv]));
+    found.push(...some.filter(({ pid }) => stood.has(pid)));
   }
-  return { clock: { incarnation, tick }, tick: first === Number.POSITIVE_INFINITY ? undefined : first };
+  return found;
+}
+
+function pidOf({ pid }: { pid: string }): string {
+  return pid;
 }

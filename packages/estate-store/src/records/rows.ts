@@ -1,3 +1,4 @@
+import type { HistoryRows } from './history-rows.ts';
 import type { HistoryFloor, PillarRecord } from './pillars.ts';
 import type { JsonField, Records, RecordTable, RowOf, Table } from './records.ts';
 import type { ChangeKey } from './traces.ts';
@@ -31,7 +32,7 @@ export type Query = {
  * The database operations that the rules need inside an open transaction. Adapters implement them and know nothing
  * about the rules. A key is an ID, or `master/id`.
  */
-export type Rows = {
+export type Rows = HistoryRows & {
   get<T extends Table>(table: T, key: string): Await<RowOf[T] | undefined>;
   /** Maps each key to its record, or to undefined if there is none. */
   getAll<T extends Table>(table: T, keys: readonly string[]): Await<Map<string, RowOf[T] | undefined>>;
@@ -76,13 +77,6 @@ export type Rows = {
   switchReviews(isOn: boolean): Await<void>;
   readHistoryFloor(): Await<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Await<void>;
-  /**
-   * Finds the pillars that were ever in a scope, in pid order, restricted to `pids` if given.
-   * @returns the pids, and as `next` the last one scanned if there may be more
-   */
-  findStood(pillarenv: string, page: ScopeAsk): Await<{ pids: string[]; next: string | undefined }>;
-  /** The first tick that changed one of these pillars after a time (epoch ms). */
-  findChange(pids: readonly string[], afterMs: number): Await<number | undefined>;
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */
   noteTokenUse(id: string, atMs: number): Await<void>;
   /**
@@ -103,8 +97,6 @@ export type MinionAsk = { masters?: readonly string[]; inEach: readonly (readonl
 
 /** Selects the direct members of any of `collections`, or else all minions. */
 export type MinionPick = { collections?: readonly string[] | undefined; limit?: number };
-
-export type ScopeAsk = { pids: readonly string[] | undefined; after: string | undefined; limit: number };
 
 /** A record ready to write, with its values already serialized. */
 type PackedRow<R> = { [F in keyof R]: F extends JsonField ? string : R[F] };

@@ -275,6 +275,10 @@ export const MIGRATIONS: readonly string[] = [
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
+/** The conditions of partial indexes, which a query must repeat literally. */
+export const IS_RELOCATION = "op IN ('move', 'restore')";
+export const IS_OUTLINE = `is_secret = 1 AND instr(value, '"$outline":"{\\"hidden') > 0`;
+
 /** The tables, columns (`table.column`) and indexes added after schema 10. Each is created if it is missing. */
 export const ADDITIONS: Readonly<Record<string, string>> = {
   'masters.serve': 'ALTER TABLE masters ADD COLUMN serve TEXT',
@@ -392,9 +396,17 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (
-      iif(is_secret = 1 AND instr(value, '"$outline":"{\\"hidden') > 0, 1, NULL)
+      iif(${IS_OUTLINE}, 1, NULL)
     ) VIRTUAL;
     CREATE INDEX pillars_with_outline ON pillars (has_outline, pid) WHERE has_outline IS NOT NULL`,
   // Only the names of policies usually contain a slash, so other writes don't pay for this index.
   pillars_with_slash: `CREATE INDEX pillars_with_slash ON pillars (tgt_type, name) WHERE instr(name, '/') > 0`,
+  outlines_by_env: 'CREATE INDEX outlines_by_env ON pillars (pillarenv, tick) WHERE has_outline IS NOT NULL',
+  pillar_versions_by_tick: 'CREATE INDEX pillar_versions_by_tick ON pillar_versions (pillarenv, tick, pid DESC)',
+  pillar_versions_by_time: 'CREATE INDEX pillar_versions_by_time ON pillar_versions (pillarenv, updated_at_ms)',
+  relocations_by_tick: `CREATE INDEX relocations_by_tick ON pillar_versions (tick, pid DESC) WHERE ${IS_RELOCATION}`,
+  relocations_by_time: `CREATE INDEX relocations_by_time ON pillar_versions (updated_at_ms) WHERE ${IS_RELOCATION}`,
+  deletions: "CREATE INDEX deletions ON pillar_versions (pid, name) WHERE op = 'delete'",
+  outline_versions: `CREATE INDEX outline_versions ON pillar_versions (pid) WHERE ${IS_OUTLINE}`,
+  former_by_tick: 'CREATE INDEX former_by_tick ON former (tick)',
 };

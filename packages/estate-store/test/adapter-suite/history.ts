@@ -189,7 +189,7 @@ export function testHistory(create: h.CreateHarness): void {
     );
   });
 
-  test("a scope's history has every version of every pillar that was ever in it, without values", async () => {
+  test("a scope's history has every pillar that was ever in it, without values", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(
@@ -200,9 +200,10 @@ export function testHistory(create: h.CreateHarness): void {
       );
       await h.writeTick(store, move('p1', 2, 'p1', 1n, minionTarget('a', 'm1')));
       await h.writeTick(store, h.deletePillar('p2'));
-      const ask = async (scope: string, pids?: string[], limit = 100) => {
-        const found = await store.readScopeHistory(scope, { pids, limit });
-        return found.marks?.map(({ pid, tick, op }) => [pid, tick, op]);
+      const page = { at: 0, after: undefined, limit: 9 };
+      const ask = async (scope: string, pids?: string[]) => {
+        const found = await store.readScopePage(scope, { ...page, pids });
+        return found.marks.map(({ pid, tick, op }) => [pid, tick, op]);
       };
       const p1 = [
         ['p1', 2, 'create'],
@@ -216,10 +217,11 @@ export function testHistory(create: h.CreateHarness): void {
       assert.deepEqual(await ask('base', ['p2', 'p3']), p2);
       assert.deepEqual(await ask(minionTarget('a', 'm1').pillarenv), p1);
       assert.deepEqual(await ask('nowhere'), []);
-      assert.equal(await ask('base', undefined, 3), undefined);
-      const { clock, historyFloor, marks } = await store.readScopeHistory('base', { pids: ['p2'], limit: 9 });
+      const since = await Promise.all([2, 3, 4].map((tick) => store.listScopePids('base', tick)));
+      assert.deepEqual(since, [['p1', 'p2'], ['p2'], []]);
+      const { clock, historyFloor, marks } = await store.readScopePage('base', { ...page, pids: ['p2'] });
       assert.deepEqual([clock, historyFloor.tick], [(await h.look(store)).clock, 0]);
-      assert.deepEqual(marks?.[1], {
+      assert.deepEqual(marks[1], {
         pid: 'p2',
         tick: 4,
         op: 'delete',

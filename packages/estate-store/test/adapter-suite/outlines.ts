@@ -34,6 +34,8 @@ export function testOutlines(create: h.CreateHarness): void {
       assert.deepEqual([pidsOf(first.rows), pidsOf(second.rows), second.next], [['p1'], ['p2'], undefined]);
       await h.writeTick(store, h.updatePillar('p1', 1n), h.deletePillar('p2'), toSecret('p3', outline(3n)));
       assert.deepEqual(await listed(), ['p3']);
+      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv: ['base'], hasOutline: true })), ['p3']);
+      assert.deepEqual((await store.keepOutlined(['p1', 'p2', 'p4', 'p5'])).toSorted(), ['p1', 'p2']);
       await h.writeTick(store, toSecret('p3', SEALED));
       assert.deepEqual(await listed(), []);
     });

@@ -46,7 +46,7 @@ export function testRetention(create: h.CreateHarness): void {
       assert.deepEqual(await valuesOf(store, 'p1'), [5]);
       assert.deepEqual([(await store.getPillar('p1'))?.value, await h.look(store)], [5n, before]);
       assert.equal(
-        (await store.readScopeHistory('base', { pids: undefined, limit: 9 })).historyFloor.tick,
+        (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor.tick,
         0,
       );
     });
@@ -58,7 +58,7 @@ export function testRetention(create: h.CreateHarness): void {
       await store.write(h.batch([h.deletePillar('p1')], [], { atMs: at(3) }));
       await age(store, 'p2', 1);
       const floor = async () =>
-        (await store.readScopeHistory('base', { pids: undefined, limit: 9 })).historyFloor;
+        (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor;
       assert.equal(await trimAll(store, { keep: 1 }), 2);
       assert.deepEqual(await valuesOf(store, 'p1'), ['delete']);
       assert.equal(await trimAll(store, { beforeMs: at(3) }), 0);

@@ -242,11 +242,20 @@ export async function dump(store: EstateStore): Promise<string> {
     keys: await store.countKeyUse(),
     sealed: await store.listSealed('k2', page),
     scopes: await Promise.all(
-      scopes.map((scope) => store.readScopeHistory(scope, { pids: undefined, limit: 500 })),
+      scopes.map((scope) => readScopeHistory(store, scope)),
     ),
     snapshot: { ...snapshot, clock: snapshot.clock.tick },
   };
   return `${JSON.stringify(all, storedValueReplacer, 1)}\n`;
+}
+
+/** Reads every version of every pillar that was ever in a scope, without values. */
+async function readScopeHistory(store: EstateStore, scope: string) {
+  const page = await store.readScopePage(scope, { pids: undefined, at: 0, after: undefined, limit: 500 });
+  const pids = [...new Set(page.marks.map(({ pid }) => pid))];
+  const versions = (await Promise.all(pids.map((pid) => store.listVersions(pid)))).flat();
+  const marks = versions.map(({ value, createdBy, updatedBy, createdAtMs, ...mark }) => mark);
+  return { clock: page.clock, historyFloor: page.historyFloor, marks };
 }
 
 /** Sorts fields, omits the incarnation, and preserves number types. */

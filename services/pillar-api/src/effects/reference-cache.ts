@@ -14,37 +14,38 @@ type Known = { clock: Clock; graph: Graph };
  */
 export type ReferenceCache = () => Promise<Graph>;
 
-/**
- * Reads all outlines once, then rereads only the scopes that any process has changed. Edges are never removed, so
- * concurrent callers need no lock.
- */
+/** Reads all outlines once, and then only those that any process has written since. Edges are never removed. */
 export function createReferenceCache(store: Store): ReferenceCache {
   let known: Known | undefined;
-  let loading: Promise<Known> | undefined;
-  const load = () => {
-    loading ??= readAll(store).finally(() => {
-      loading = undefined;
-    });
-    return loading;
+  return shareNextRun(async () => {
+    known = (known && (await catchUp(store, known))) ?? (await readAll(store));
+    return known.graph;
+  });
+}
+
+/** @returns undefined if the store no longer knows what has changed */
+async function catchUp(store: Store, { clock: since, graph }: Known): Promise<Known | undefined> {
+  const { clock, changed } = await readChanges(store, since);
+  if (changed === 'all') return undefined;
+  const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
+  for await (const pillarenv of inPieces(scopes))
+    for (const pillar of await store.pickPillars({ pillarenv, hasOutline: true, tick: { above: since.tick } }))
+      addPillar(graph, pillar);
+  return { clock, graph };
+}
+
+/** Callers share a run that starts after their call, because one that is under way may miss a write that they saw. */
+function shareNextRun<T>(work: () => Promise<T>): () => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | undefined;
+  const start = () => {
+    next = undefined;
+    return work();
   };
-  return async () => {
-    for (let isReread = false; ; isReread = true) {
-      const own = known ?? (await load());
-      known = own;
-      const { clock, changed } = await readChanges(store, own.clock);
-      if (changed === 'all') {
-        // Reread only once, so that a flood of writes cannot keep the caller waiting forever.
-        if (isReread) return own.graph;
-        if (known === own) known = undefined;
-        continue;
-      }
-      const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
-      for await (const pillarenv of inPieces(scopes))
-        for (const pillar of await store.pickPillars({ pillarenv, isSecret: true }))
-          addPillar(own.graph, pillar);
-      own.clock = clock;
-      return own.graph;
-    }
+  return () => {
+    next ??= last.then(start, start);
+    last = next;
+    return next;
   };
 }
 

@@ -23,7 +23,9 @@ type Deps = {
   store: Pick<
     EstateStore,
     | 'findPillar'
-    | 'readScopeHistory'
+    | 'findScopeChange'
+    | 'listScopePids'
+    | 'readScopePage'
     | 'getInventory'
     | 'getVersion'
     | 'getPillar'

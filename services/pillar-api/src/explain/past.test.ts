@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ScopeHistory, VersionMark } from '@colonnade/estate-store';
+import type { VersionMark } from '@colonnade/estate-store';
 import { openPast } from './past.ts';
 
 type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
@@ -18,14 +18,21 @@ const marksOf = (pid: string, ...versions: Draft[]): VersionMark[] =>
   }));
 
 const FLOOR = { tick: 2, atMs: 2000 };
-function storeOf(scopes: Record<string, VersionMark[] | undefined>, lives: string[] = []) {
-  const asked: { scope: string; limit: number }[] = [];
-  const readScopeHistory = async (scope: string, { limit }: { limit: number }): Promise<ScopeHistory> => {
-    asked.push({ scope, limit });
-    const clock = { incarnation: lives[asked.length - 1] ?? 'one', tick: 9 };
-    return { clock, historyFloor: FLOOR, marks: scopes[scope] };
+function storeOf(scopes: Record<string, VersionMark[]>, lives: string[] = []) {
+  const asked: string[] = [];
+  const readClock = () => ({ incarnation: lives.shift() ?? 'one', tick: 9 });
+  const store: Parameters<typeof openPast>[0] = {
+    async listScopePids(scope) {
+      asked.push(scope);
+      return scopes[scope]?.map(({ pid }) => pid) ?? [];
+    },
+    readScopePage: async (scope) => ({ clock: readClock(), historyFloor: FLOOR, marks: scopes[scope] ?? [], next: undefined }),
+    async findScopeChange(scope, { afterMs }) {
+      const later = scopes[scope]?.filter(({ updatedAtMs }) => updatedAtMs > afterMs);
+      return { clock: readClock(), tick: later?.sort((a, b) => a.tick - b.tick)[0]?.tick };
+    },
   };
-  return { asked, readScopeHistory };
+  return { ...store, asked };
 }
 const pidsOf = (marks: readonly VersionMark[]) => marks.map(({ pid, tick }) => [pid, tick]);
 
@@ -46,10 +53,6 @@ test('a time resolves to one clock for all scopes, whichever of them changed fir
   assert.deepEqual(await told('1970-01-01T00:00:06.000Z'), [6, [], [['moved', 6]]]);
   assert.deepEqual((await told('1970-01-01T00:01:00.000Z'))[0], 9);
   assert.equal(store.asked.length, 8, 'each scope is read once');
-  assert.deepEqual(
-    store.asked.slice(0, 2).map(({ limit }) => limit),
-    [20_000, 19_996],
-  );
   await assert.rejects(told(1), { code: 'conflict', message: /only to clock 2, 1970-01-01T00:00:02/u });
 });
 
@@ -70,8 +73,7 @@ test('after trimming, the oldest available clock is the first one with a complet
   await assert.rejects(past.scope('also'), { code: 'conflict', message: /only to clock 7,/u });
 });
 
-test('fails if there are too many versions, or if the estate is restored between reads', async () => {
-  await assert.rejects(openPast(storeOf({}), 4, ['base']), { code: 'unprocessable', field: 'at' });
+test('fails if the estate is restored between reads', async () => {
   const store = storeOf({ base: [], other: [] }, ['one', 'two']);
   await assert.rejects(openPast(store, 4, ['base', 'other']), { code: 'unavailable' });
 });

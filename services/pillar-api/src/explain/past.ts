@@ -1,6 +1,7 @@
-import { ColonnadeError, LIMITS, type zScopeRestore } from '@colonnade/contracts';
+import { ColonnadeError, type zScopeRestore } from '@colonnade/contracts';
 import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { inPieces } from '../effects/pieces.ts';
 import { tickAt } from '../history/scope-plan.ts';
 
 /** A view of scopes at a single past clock. */
@@ -14,59 +15,64 @@ export type Past = {
   scope(pillarenv: string): Promise<readonly VersionMark[]>;
 };
 
-type Known = { clock: Clock; floor: HistoryFloor; marks: readonly VersionMark[] };
+type Store = Pick<EstateStore, 'findScopeChange' | 'listScopePids' | 'readScopePage'>;
+type Known = { floor: HistoryFloor; marks: readonly VersionMark[] };
 
 /**
  * Opens a view of scopes at a single past clock. Purged pillars never appear.
  * @param pillarenvs the scopes used to convert a time to a clock, which is the tick before their first change after
  * that time
  * @param others changes to other records, which affect that conversion in the same way
- * @throws ColonnadeError `unprocessable` (a future moment, or too many versions) | `conflict` (retention has removed
+ * @throws ColonnadeError `unprocessable` (a future moment) | `conflict` (retention has removed
  * those versions; the message gives the oldest clock) | `unavailable`
  */
 export async function openPast(
-  store: Pick<EstateStore, 'readScopeHistory'>,
+  store: Store,
   at: z.output<typeof zScopeRestore>['at'],
   pillarenvs: readonly string[],
   others: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[] = [],
 ): Promise<Past> {
-  const read = createReader(store);
   const nowMs = Date.now();
-  const known: Known[] = [];
-  for (const pillarenv of pillarenvs) known.push(await read(pillarenv));
-  const now = Math.min(...known.map(({ clock }) => clock.tick));
-  const marks = [...known.flatMap((one) => one.marks), ...others];
+  const { clock } = await readHead(store);
   const when = typeof at === 'number' ? { tick: at } : { timeMs: Date.parse(at) };
-  const tick = tickAt(when, { marks, now, nowMs, floor: lastOf(known.map(({ floor }) => floor)) });
+  const later = when.timeMs === undefined ? [] : await findNextChanges(store, pillarenvs, when.timeMs);
+  const history = { marks: [...later, ...others], now: clock.tick, nowMs };
+  const tick = tickAt(when, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
+  const known = new Map<string, Known>();
+  const load = async (scopes: readonly string[], moment: typeof when) => {
+    for (const scope of scopes) known.set(scope, await readScope(store, scope, tick));
+    // Read the floor last, because retention may have removed a deleted pillar in the meantime.
+    const head = await readHead(store);
+    if (head.clock.incarnation !== clock.incarnation)
+      throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
+    const floor = lastOf([head.historyFloor, ...Array.from(known.values(), (one) => one.floor)]);
+    for (const one of [moment, { tick }]) tickAt(one, { ...history, floor });
+  };
+  await load(pillarenvs, when);
   return {
     tick,
     async scope(pillarenv) {
-      const found = await read(pillarenv);
-      tickAt({ tick }, { marks: [], now: found.clock.tick, nowMs, floor: found.floor });
-      return standingAt(tick, pillarenv, found.marks);
+      if (!known.has(pillarenv)) await load([pillarenv], { tick });
+      return known.get(pillarenv)?.marks ?? [];
     },
   };
 }
 
-/** Returns a reader that caches each scope's history, since the past does not change. */
-function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
-  const held = new Map<string, Known>();
-  let room: number = LIMITS.scopeVersions;
-  return async (pillarenv: string): Promise<Known> => {
-    const before = held.get(pillarenv);
-    if (before !== undefined) return before;
-    const found = await store.readScopeHistory(pillarenv, { pids: undefined, limit: room });
-    const { clock, historyFloor, marks } = found;
-    if (marks === undefined) throw tooManyVersions();
-    const [first] = held.values();
-    if (first !== undefined && first.clock.incarnation !== clock.incarnation) {
-      throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
-    }
-    room -= marks.length;
-    const known = { clock, marks, floor: lastOf([historyFloor, ...trimmedOf(marks)]) };
-    held.set(pillarenv, known);
-    return known;
-  };
+function readHead(store: Store): Promise<{ clock: Clock; historyFloor: HistoryFloor }> {
+  return store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 });
+}
+
+async function findNextChanges(store: Store, pillarenvs: readonly string[], afterMs: number) {
+  const found = await Array.fromAsync(pillarenvs, (one) => store.findScopeChange(one, { pids: undefined, afterMs }));
+  return found.flatMap(({ tick }) => (tick === undefined ? [] : { tick, updatedAtMs: afterMs + 1 }));
+}
+
+/** Reads only the scope's current pillars and those that have changed since, whatever came before. */
+async function readScope(store: Store, pillarenv: string, at: number): Promise<Known> {
+  const marks: VersionMark[] = [];
+  for await (const pids of inPieces(await store.listScopePids(pillarenv, at)))
+    marks.push(...(await store.readScopePage(pillarenv, { pids, at, after: undefined, limit: pids.length })).marks);
+  return { marks: standingAt(at, pillarenv, marks), floor: lastOf(trimmedOf(marks)) };
 }
 
 /** Returns the oldest known clock of each pillar whose first versions were removed by retention. */
@@ -85,12 +91,5 @@ function standingAt(tick: number, pillarenv: string, marks: readonly VersionMark
   return [...Map.groupBy(marks, ({ pid }) => pid).values()].flatMap((versions) => {
     const then = versions.findLast((version) => version.tick <= tick);
     return then === undefined || then.op === 'delete' || then.pillarenv !== pillarenv ? [] : [then];
-  });
-}
-
-function tooManyVersions(): ColonnadeError {
-  const what = `the history of this minion's scopes has more than ${LIMITS.scopeVersions} versions`;
-  return new ColonnadeError('unprocessable', `at: ${what}: ask for some of its environments with pillarenv`, {
-    field: 'at',
   });
 }

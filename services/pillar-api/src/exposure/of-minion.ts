@@ -3,7 +3,6 @@ import {
   type Call,
   ColonnadeError,
   collectionEnv,
-  LIMITS,
   minionEnv,
   missing,
   parseEnv,
@@ -22,6 +21,7 @@ import { BASE_ENV } from '@colonnade/merge';
 import { everyRow } from '../estate/estate.ts';
 import { keyOf, type MinionKey } from '../minions/reach.ts';
 import { createMovedFinder } from './moved-fields.ts';
+import { type Past, readPast } from './past-versions.ts';
 import { readRequested } from './requested.ts';
 import { type Found, fieldIdsOf, joinFindings, secretsOf, type Why } from './secrets.ts';
 
@@ -31,7 +31,9 @@ type Store = Pick<
   | 'findMoves'
   | 'listPillars'
   | 'listTasks'
-  | 'readScopeHistory'
+  | 'readScopePage'
+  | 'keepOutlined'
+  | 'getPillar'
   | 'listVersions'
   | 'listOutlines'
 >;
@@ -112,8 +114,8 @@ export async function findForMinion(deps: Deps, asked: MinionQuery, cursor?: str
     pillarenvs.add(collectionEnv(id));
     for (const { record } of await tree.statesOf(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
-  const past = await readPast(store, pillarenvs);
-  const ever = delivered(new Map([...pillars, ...past.stood.map((one) => [one, 'former-scope'] as const)]));
+  const past = await readPast(store, pillarenvs, new Set(Array.from(delivered(pillars).keys(), ({ pid }) => pid)));
+  const ever = delivered(new Map([...pillars, ...Array.from(past.stood.keys(), (one) => [one, 'former-scope'] as const)]));
   const listed = withEarlier(pillars, ever, past);
   const moved = await createMovedFinder(store)(formerFields(ever, past));
   const findings = [
@@ -122,7 +124,7 @@ export async function findForMinion(deps: Deps, asked: MinionQuery, cursor?: str
     ),
     ...joinFindings(moved.filter(({ pillar }) => !listed.has(pillar.pid))),
   ];
-  const limits = [...describeLives(lives), ...tree.gaps, ...past.limits, ...requested.limits];
+  const limits = [...describeLives(lives), ...tree.gaps, ...requested.limits];
   return { findings, limits: [...new Set(limits)], next: requested.next };
 }
 
@@ -156,33 +158,6 @@ function describeLives(lives: readonly Life[]): string[] {
   ];
 }
 
-type Past = {
-  /** The versions that were in the scopes, for pillars that have changed and were secret at some point. */
-  stood: PillarRecord[];
-  /** The current state of those pillars by pid, or undefined if deleted. */
-  now: Map<string, PillarRecord | undefined>;
-  limits: string[];
-};
-
-async function readPast(store: Store, pillarenvs: ReadonlySet<string>): Promise<Past> {
-  const past: Past = { stood: [], now: new Map(), limits: [] };
-  for (const pillarenv of pillarenvs) {
-    const { marks } = await store.readScopeHistory(pillarenv, {
-      pids: undefined,
-      limit: LIMITS.scopeVersions,
-    });
-    if (marks === undefined)
-      past.limits.push(`The history of ${pillarenv} is too long, so only its current pillars are included.`);
-    for (const [pid, own] of Map.groupBy(marks ?? [], (mark) => mark.pid)) {
-      if (past.now.has(pid) || own.length === 1 || !own.some(({ isSecret }) => isSecret)) continue;
-      const versions = await store.listVersions(pid);
-      for (const version of versions) if (pillarenvs.has(version.pillarenv)) past.stood.push(version);
-      past.now.set(pid, versions.at(-1)?.op === 'delete' ? undefined : versions.at(-1));
-    }
-  }
-  return past;
-}
-
 /**
  * Returns the pillars that the scopes deliver, plus those they delivered until they were moved, hidden or no longer
  * referenced, by pid.
@@ -199,10 +174,10 @@ function withEarlier(present: Delivered, ever: Delivered, past: Past): Map<strin
 }
 
 /** Returns the fields that the scopes once delivered, and that have since left their pillars. */
-function formerFields(ever: Delivered, { now }: Past): Map<string, Why[]> {
+function formerFields(ever: Delivered, { now, stood }: Past): Map<string, Why[]> {
   const former = new Map<string, Why[]>();
   for (const version of [...ever.keys()].filter(({ pid }) => now.has(pid))) {
-    const gone = new Set(fieldIdsOf(version)).difference(new Set(fieldIdsOf(now.get(version.pid))));
+    const gone = new Set(stood.get(version)).difference(new Set(fieldIdsOf(now.get(version.pid))));
     for (const id of gone) former.set(id, ['former-scope']);
   }
   return former;

@@ -12,7 +12,7 @@ import { type Offers, type Reveal, traceFormerFields, traceUser } from './trace.
 import { type Place, readPlace, STAGES, writePlace } from './user-cursor.ts';
 
 type Deps = {
-  store: ProposalStore & Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens'>;
+  store: ProposalStore & Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'keepOutlined'>;
   bus: Pick<Bus, 'request'>;
   call: Call;
 };
@@ -153,9 +153,12 @@ async function readUnseals(search: Search): Promise<string | undefined> {
 async function readHistories(search: Search): Promise<string | undefined> {
   const { store, names, place, found } = search;
   const { rows, next } = await store.listPillars({ tgtTypes: TARGETS }, { after: place.after, limit: STEP });
+  const outlined = new Set(await store.keepOutlined(rows.map(({ pid }) => pid)));
   for (const pillar of rows) {
-    const mayHaveHadSecrets = mayHaveLostFields(pillar) && pillar.updatedAtMs !== pillar.createdAtMs;
-    const versions = pillar.isSecret || mayHaveHadSecrets ? await store.listVersions(pillar.pid) : [];
+    const hasPast = mayHaveLostFields(pillar) && pillar.updatedAtMs !== pillar.createdAtMs;
+    // A history without secret fields can only show that the user exists.
+    const isTelling = hasPast && (outlined.has(pillar.pid) || !place.isKnown);
+    const versions = pillar.isSecret || isTelling ? await store.listVersions(pillar.pid) : [];
     place.isKnown ||= [pillar, ...versions].some(
       (one) => names.has(one.updatedBy) || names.has(one.createdBy),
     );
@@ -169,7 +172,8 @@ async function readHistories(search: Search): Promise<string | undefined> {
 async function readDeleted(search: Search): Promise<string | undefined> {
   const { store, place } = search;
   const { rows, next } = await store.listDeleted({}, { after: place.after, limit: STEP });
-  for (const { pid } of rows.filter(mayHaveLostFields)) await trace(search, await store.listVersions(pid));
+  const pids = await store.keepOutlined(rows.filter(mayHaveLostFields).map(({ pid }) => pid));
+  for (const pid of pids.toSorted()) await trace(search, await store.listVersions(pid));
   return next;
 }
 

@@ -1,15 +1,15 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, VersionMark } from '@colonnade/estate-store';
+import { refuse } from '../estate/refuse.ts';
 import { shownValue } from '../estate/view-fields.ts';
 import { cutPage, fillPage } from '../http/pages.ts';
 
-type Store = Pick<EstateStore, 'readScopeHistory' | 'listVersions'>;
+type Store = Pick<EstateStore, 'listNewestChanges' | 'listVersions'>;
 
 /**
  * Returns one page of the versions that entered, changed in or left these scopes, newest first, each with its
  * predecessor.
  * @param span in epoch milliseconds, excluding `untilMs`
- * @throws ColonnadeError `unprocessable` if a scope has too many versions
+ * @throws ColonnadeError `unprocessable` for the cursor of another list
  */
 export async function listRecentChanges(
   store: Store,
@@ -17,8 +17,7 @@ export async function listRecentChanges(
   span: { sinceMs: number; untilMs: number },
   page: { after: string | undefined; limit: number },
 ) {
-  const all = await readMarks(store, scopes);
-  const marks = all.filter(({ updatedAtMs }) => updatedAtMs >= span.sinceMs && updatedAtMs < span.untilMs);
+  const period = { ...span, untilMs: span.untilMs === Infinity ? undefined : span.untilMs };
   const readChange = async ({ pid, tick }: VersionMark) => {
     const [version, previous] = await store.listVersions(pid, {
       after: tick + 1,
@@ -29,8 +28,9 @@ export async function listRecentChanges(
   };
   return await fillPage(
     page,
-    async (chunk) => {
-      const { rows, next } = cutPage(marks, chunk, keyOf);
+    async ({ after, limit }) => {
+      const marks = await store.listNewestChanges(scopes, { ...period, after: readKey(after), limit: limit + 1 });
+      const { rows, next } = cutPage(marks, { after, limit }, keyOf);
       return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
     },
     () => true,
@@ -39,22 +39,11 @@ export async function listRecentChanges(
   );
 }
 
-async function readMarks(store: Store, scopes: readonly string[]): Promise<VersionMark[]> {
-  const found = new Map<string, VersionMark>();
-  for (const scope of scopes) {
-    const limit = LIMITS.scopeVersions - found.size;
-    const { marks } = await store.readScopeHistory(scope, { pids: undefined, limit });
-    if (marks === undefined) {
-      const why = `the scopes of this minion have more than ${LIMITS.scopeVersions} versions`;
-      throw new ColonnadeError('unprocessable', `${why}: search pillars by time, or keep less history`);
-    }
-    for (const [index, mark] of marks.entries()) {
-      const before = marks[index - 1];
-      const wasHere = before?.pid === mark.pid && before.pillarenv === scope;
-      if (wasHere || mark.pillarenv === scope) found.set(keyOf(mark), mark);
-    }
-  }
-  return [...found.values()];
+function readKey(key: string | undefined): Pick<VersionMark, 'pid' | 'tick'> | undefined {
+  if (key === undefined) return undefined;
+  const [, rank, pid] = /^(\d{16})\/(.+)$/su.exec(key) ?? [];
+  if (pid === undefined) throw refuse('cursor', 'does not belong to this list; start from the first page');
+  return { pid, tick: Number.MAX_SAFE_INTEGER - Number(rank) };
 }
 
 /** Builds a key that sorts the newest version first. */

@@ -73,7 +73,7 @@ function createPathReader(store: Store) {
     for (const scope of new Set(scopes).difference(byScope))
       byScope.set(
         scope,
-        (await store.pickPillars({ pillarenv: [scope], isSecret: true })).flatMap(grainPathsIn),
+        (await store.pickPillars({ pillarenv: [scope], hasOutline: true })).flatMap(grainPathsIn),
       );
     return scopes.flatMap((scope) => byScope.get(scope) ?? []);
   };

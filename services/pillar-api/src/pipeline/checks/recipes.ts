@@ -147,7 +147,7 @@ function createRecipeReader(view: EstateView, { pillars }: EstateChange, sources
   };
   async function load(scopes: Iterable<string>): Promise<void> {
     for await (const pillarenv of inPieces(new Set(scopes).difference(loaded))) {
-      const stored = await view.pickPillars({ pillarenv, isSecret: true });
+      const stored = await view.pickPillars({ pillarenv, hasOutline: true });
       const added = pillarenv.flatMap((scope) => addedTo.get(scope) ?? []);
       note(0, stored);
       note(1, [...stored.filter(({ pid }) => !gone.has(pid)), ...added]);

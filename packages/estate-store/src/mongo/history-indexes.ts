@@ -1,0 +1,51 @@
+import { type Db, type Document, MongoNetworkTimeoutError, MongoServerError } from 'mongodb';
+import { INDEX, IS_RELOCATION } from './schema.ts';
+import { TABLE_NAMES } from './table-names.ts';
+
+type Index = { key: Document; partialFilterExpression?: Document };
+
+/** MongoDB's code for a hint whose index is missing or unfinished. */
+const BAD_VALUE = 2;
+
+const INDEXES: Readonly<Record<string, Index[]>> = {
+  [TABLE_NAMES.pillars]: [{ key: INDEX.pillarOutlineEnv, partialFilterExpression: { has_outline: true } }],
+  [TABLE_NAMES.former]: [{ key: INDEX.formerTick }],
+  [TABLE_NAMES.versions]: [
+    { key: INDEX.versionTick },
+    { key: INDEX.versionTime },
+    { key: INDEX.versionOutline, partialFilterExpression: { has_outline: true } },
+    { key: INDEX.deletion, partialFilterExpression: { op: 'delete' } },
+    { key: INDEX.relocationTick, partialFilterExpression: IS_RELOCATION },
+    { key: INDEX.relocationTime, partialFilterExpression: IS_RELOCATION },
+  ],
+};
+
+/** Creates the indexes that find recent changes, and waits until they are ready, even if another process builds them. */
+export async function addHistoryIndexes(db: Db): Promise<void> {
+  for (const [name, indexes] of Object.entries(INDEXES)) {
+    while (!(await areReady(db, name, indexes))) {
+      try {
+        // By default, a build would wait for a member that is down.
+        await db.collection(name).createIndexes(indexes, { commitQuorum: 'majority' });
+        break;
+      } catch (thrown) {
+        // A long history takes more time than one request may, but the server keeps building.
+        if (!(thrown instanceof MongoNetworkTimeoutError)) throw thrown;
+      }
+    }
+  }
+}
+
+/** Tries each index, because MongoDB's list includes those that it is still building. */
+async function areReady(db: Db, name: string, indexes: readonly Index[]): Promise<boolean> {
+  try {
+    for (const { key: hint, partialFilterExpression } of indexes) {
+      const nothing = Object.fromEntries(Object.keys(hint).map((field) => [field, '']));
+      await db.collection(name).findOne({ ...nothing, ...partialFilterExpression }, { hint });
+    }
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof MongoServerError && thrown.code === BAD_VALUE) return false;
+    throw thrown;
+  }
+}

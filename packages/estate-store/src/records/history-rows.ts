@@ -1,0 +1,42 @@
+import type { VersionMark } from './pillars.ts';
+import type { Await } from './rows.ts';
+
+/**
+ * The versions in some scopes, or the moves and restores of the whole estate. A version doesn't say which scope its
+ * pillar came from, so the latter are the way to find the pillars that have left one.
+ */
+export type VersionSource = readonly string[] | 'relocations';
+
+export type VersionKey = Pick<VersionMark, 'pid' | 'tick'>;
+
+/** A page of versions, newest first and by pid within a tick. Times are epoch milliseconds, and `untilMs` is excluded. */
+export type NewestAsk = {
+  after: VersionKey | undefined;
+  limit: number;
+  sinceMs?: number | undefined;
+  untilMs?: number | undefined;
+  fromTick?: number | undefined;
+};
+
+/** Reads of the history that each have an index, so that their cost doesn't depend on older versions. */
+export type HistoryRows = {
+  /** With `sinceMs`, this sorts all versions of that period, because a wrong date can put times out of order. */
+  findNewest(source: VersionSource, ask: NewestAsk): Await<VersionMark[]>;
+  /** Returns the first version of each pillar after a tick or a time. */
+  findLater(source: VersionSource, field: 'tick' | 'updatedAtMs', above: number): Await<VersionKey[]>;
+  /** Returns the first or last version of each pillar, ignoring those after `upTo`. */
+  findEnds(pids: readonly string[], order: 'first' | 'last', upTo?: number): Await<VersionMark[]>;
+  /** Returns the pid of each deletion, in order. */
+  findDeletions(ask: { name: string | undefined; after: string; limit: number }): Await<string[]>;
+  /** Returns the pillars that are in a scope now. */
+  findStanding(pillarenv: string): Await<string[]>;
+  /**
+   * Finds the pillars that were ever in a scope, in pid order.
+   * @returns the pids, and as `next` the last one if there may be more
+   */
+  findStood(pillarenv: string, after: string, limit: number): Await<{ pids: string[]; next: string | undefined }>;
+  /** Returns those of the pillars that were ever in one of the scopes. */
+  keepStood(pids: readonly string[], pillarenvs: readonly string[]): Await<string[]>;
+  /** Returns those of the pillars that ever had an outline that a user wrote. */
+  keepOutlined(pids: readonly string[]): Await<string[]>;
+};

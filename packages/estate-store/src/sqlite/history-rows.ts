@@ -1,0 +1,62 @@
+import type { SQLInputValue } from 'node:sqlite';
+import type { HistoryRows, VersionKey, VersionSource } from '../records/history-rows.ts';
+import { snakeCase } from '../records/records.ts';
+import type { Db } from './connection.ts';
+import { IS_OUTLINE, IS_RELOCATION } from './schema.ts';
+import { AMONG, conditionsOf, find, SQL, toRow } from './statements.ts';
+
+/** Names the index, because SQLite would rather scan one that saves it a sort. */
+function filterBy(source: VersionSource, by: 'tick' | 'time', params: SQLInputValue[]): string {
+  if (source === 'relocations') return `INDEXED BY relocations_by_${by} WHERE ${IS_RELOCATION}`;
+  params.push(JSON.stringify(source));
+  return `INDEXED BY pillar_versions_by_${by} WHERE pillarenv ${AMONG}`;
+}
+
+export function createHistoryRows(db: Db): HistoryRows {
+  const readPids = (sql: string, ...params: SQLInputValue[]) => db.lists(sql, ...params).flat() as string[];
+  const keep = (pids: readonly string[], filter: string, ...params: SQLInputValue[]) =>
+    readPids(
+      `SELECT named.value FROM json_each(?) named
+       WHERE (SELECT 1 FROM pillar_versions ${filter} AND pid = named.value LIMIT 1)`,
+      ...[JSON.stringify(pids), ...params],
+    );
+  return {
+    findNewest(source, { after, limit, sinceMs, untilMs, fromTick }) {
+      const params: SQLInputValue[] = [];
+      const where = { tick: { from: fromTick, upTo: after?.tick }, updatedAtMs: { from: sinceMs, below: untilMs } };
+      const filter = filterBy(source, sinceMs === undefined ? 'tick' : 'time', params);
+      const conditions = [filter, ...conditionsOf('marks', where, params), '(tick != ? OR pid > ?)'];
+      const sql = `${SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
+      return db.lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit).map((one) => toRow('marks', one));
+    },
+    findLater(source, field, above) {
+      const params: SQLInputValue[] = [];
+      const filter = `${filterBy(source, field === 'tick' ? 'tick' : 'time', params)} AND ${snakeCase(field)} > ?`;
+      const sql = `SELECT pid, min(tick) AS tick FROM pillar_versions ${filter} GROUP BY pid`;
+      return db.all<VersionKey>(sql, ...params, above);
+    },
+    findEnds: (pids, order, upTo) =>
+      pids.flatMap((pid) => find(db, 'marks', { where: { pid, tick: { upTo } }, order, limit: 1 })),
+    findDeletions: ({ name = null, after, limit }) =>
+      readPids(
+        `SELECT pid FROM pillar_versions INDEXED BY deletions
+         WHERE op = 'delete' AND pid > ? AND name = ifnull(?, name) ORDER BY pid LIMIT +?`,
+        ...[after, name, limit],
+      ),
+    findStanding: (pillarenv) => readPids('SELECT pid FROM pillars WHERE pillarenv = +?', pillarenv),
+    findStood(pillarenv, after, limit) {
+      // DISTINCT would visit every version, so jump from one pillar to the next.
+      const sql = 'SELECT pid FROM pillar_versions WHERE pillarenv = +? AND pid > +? ORDER BY pid LIMIT 1';
+      const pids: string[] = [];
+      while (pids.length < limit) {
+        const [pid] = readPids(sql, pillarenv, pids.at(-1) ?? after);
+        if (pid === undefined) break;
+        pids.push(pid);
+      }
+      return { pids, next: pids[limit - 1] };
+    },
+    keepStood: (pids, pillarenvs) =>
+      keep(pids, `INDEXED BY pillar_versions_by_env WHERE pillarenv ${AMONG}`, JSON.stringify(pillarenvs)),
+    keepOutlined: (pids) => keep(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
+  };
+}

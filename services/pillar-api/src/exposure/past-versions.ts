@@ -1,0 +1,72 @@
+import { setImmediate } from 'node:timers/promises';
+import { readOutline } from '@colonnade/contracts';
+import type { EstateStore, PillarRecord, PillarVersion, VersionMark } from '@colonnade/estate-store';
+import { fieldIdsOf } from './secrets.ts';
+
+type Store = Pick<EstateStore, 'readScopePage' | 'keepOutlined' | 'listVersions' | 'getPillar'>;
+
+export type Past = {
+  /**
+   * The versions that were in the scopes, with the IDs of their secret fields. Versions of a pillar that are delivered
+   * in the same way share one entry.
+   */
+  stood: Map<PillarRecord, Set<string>>;
+  /** The current state of those pillars by pid, or undefined if deleted. */
+  now: Map<string, PillarRecord | undefined>;
+};
+
+const AT_ONCE = 250;
+
+/**
+ * Reads the only histories that can add to a minion's secrets: those of secrets that the scopes no longer deliver, and
+ * those with outlines, whose fields and references can lead to other pillars.
+ * @param listed the pids that the scopes deliver now
+ */
+export async function readPast(store: Store, pillarenvs: ReadonlySet<string>, listed: ReadonlySet<string>): Promise<Past> {
+  const past: Past = { stood: new Map(), now: new Map() };
+  for await (const marks of readChanged(store, pillarenvs)) {
+    const outlined = new Set(await store.keepOutlined(marks.map(({ pid }) => pid)));
+    for (const { pid, op, isSecret } of marks) {
+      const isWithdrawn = isSecret && op !== 'delete' && !listed.has(pid);
+      if (past.now.has(pid) || !(isWithdrawn || outlined.has(pid))) continue;
+      await addVersions(past, readVersions(store, pid), pillarenvs);
+      past.now.set(pid, await store.getPillar(pid));
+    }
+  }
+  return past;
+}
+
+/** Yields pages with the newest version of each pillar that was ever in the scopes, unless that is its only one. */
+async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGenerator<VersionMark[]> {
+  for (const pillarenv of pillarenvs) {
+    let after: string | undefined;
+    do {
+      const page = { pids: undefined, at: Number.MAX_SAFE_INTEGER, after, limit: AT_ONCE };
+      const { marks, next } = await store.readScopePage(pillarenv, page);
+      yield marks.filter(({ pid }, i) => marks[i - 1]?.pid === pid);
+      after = await setImmediate(next);
+    } while (after !== undefined);
+  }
+}
+
+async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVersion> {
+  let after: number | undefined;
+  do {
+    const versions = await store.listVersions(pid, { after, limit: AT_ONCE });
+    yield* versions;
+    after = await setImmediate(versions[AT_ONCE - 1]?.tick);
+  } while (after !== undefined);
+}
+
+async function addVersions({ stood }: Past, versions: AsyncIterable<PillarVersion>, pillarenvs: ReadonlySet<string>): Promise<void> {
+  const alike = new Map<string, Set<string>>();
+  for await (const version of versions) {
+    if (!pillarenvs.has(version.pillarenv)) continue;
+    const { hidden, generated, refersTo = [] } = readOutline(version.value) ?? {};
+    const key = JSON.stringify([version.name, hidden, generated, ...refersTo]);
+    const ids = alike.get(key) ?? new Set();
+    if (!alike.has(key)) stood.set(version, ids);
+    alike.set(key, ids);
+    for (const id of fieldIdsOf(version)) ids.add(id);
+  }
+}
