@@ -16,7 +16,7 @@ import { listRecentChanges } from '../src/history/recent-changes.ts';
 /** On SQLite, the old estate has over 20,000 versions in one scope. */
 const STORES = [
   { name: 'SQLite', open: openCountedSqlite, pillars: 420, skip: false },
-  { name: 'MongoDB', open: openCountedMongo, pillars: 30, skip: await skipWithoutMongo() },
+  { name: 'MongoDB', open: openCountedMongo, pillars: 200, skip: await skipWithoutMongo() },
 ];
 const SCOPES = ['base', 'prod'];
 const SEALED = { $enc: { kid: 'k', ct_b64: 'x' } };

@@ -5,6 +5,8 @@ import { toNumber } from './documents.ts';
 import { filterOf, toRow } from './queries.ts';
 import { INDEX, IS_RELOCATION } from './schema.ts';
 
+/** If pillars average fewer versions than this, a plain scan finds a page of them. */
+const VERSIONS_EACH = 4;
 const NO_VALUE = { value: 0, value_json: 0 };
 const ONLY_PID = { _id: 0, pid: 1 };
 
@@ -22,11 +24,10 @@ export function createHistoryRows({ versions, pillars }: Tables, within: object)
     return (await versions.find(filter, options).toArray()).map(({ pid }) => pid);
   };
   // A `$group` that needs only one version of each pillar lets MongoDB skip the others in the index.
-  const keep = async (pids: readonly string[], hint: Document, filter: Document) => {
-    if (pids.length === 0) return [];
-    const found = await aggregate(hint, { $match: { ...filter, pid: { $in: pids } } }, { $group: { _id: '$pid' } });
-    return found.map(({ _id }) => String(_id));
-  };
+  const group = async (hint: Document, $match: Document, ...rest: Document[]) =>
+    (await aggregate(hint, { $match }, { $sort: hint }, { $group: { _id: '$pid' } }, ...rest)).map(({ _id }) => String(_id));
+  const keep = (pids: readonly string[], hint: Document, filter: Document) =>
+    pids.length === 0 ? [] : group(hint, { ...filter, pid: { $in: pids } });
   return {
     async findNewest(source, { after, limit, sinceMs, untilMs, fromTick }) {
       const { filter, hint } = filterBy(source, sinceMs === undefined);
@@ -63,9 +64,12 @@ export function createHistoryRows({ versions, pillars }: Tables, within: object)
     },
     async findStood(pillarenv, after, limit) {
       const filter = { pillarenv, pid: { $gt: after } };
-      const found = await aggregate(INDEX.versionEnv, { $match: filter }, { $sort: { pillarenv: 1, pid: 1 } }, { $group: { _id: '$pid' } }, { $sort: { _id: 1 } }, { $limit: limit + 1 });
-      const pids = found.slice(0, limit).map(({ _id }) => String(_id));
-      return { pids, next: found.length > limit ? pids.at(-1) : undefined };
+      const next = await readPids(filter, INDEX.versionEnv, limit * VERSIONS_EACH);
+      const seen = [...new Set(next)];
+      // Grouping skips long histories, but it cannot stop at the end of a page.
+      const isEnough = next.length < limit * VERSIONS_EACH || seen.length > limit;
+      const found = isEnough ? seen : await group(INDEX.versionEnv, filter, { $sort: { _id: 1 } }, { $limit: limit + 1 });
+      return { pids: found.slice(0, limit), next: found.length > limit ? found[limit - 1] : undefined };
     },
     keepStood: (pids, pillarenvs) => keep(pids, INDEX.versionEnv, { pillarenv: { $in: pillarenvs } }),
     keepOutlined: (pids) => keep(pids, INDEX.versionOutline, { has_outline: true }),
