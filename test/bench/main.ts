@@ -8,6 +8,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Figure, Row } from './figure.ts';
+import { age } from './figures/age.ts';
 import { auditFile } from './figures/audit-file.ts';
 import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
@@ -59,6 +60,7 @@ const figures: readonly Figure[] = [
     size,
     largeEstate,
     growth,
+    age,
     writes,
     importing,
     effects,

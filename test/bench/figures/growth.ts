@@ -5,13 +5,12 @@ import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { waitFor } from '../../support/wait-for.ts';
 import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { interleave } from '../measure.ts';
-import { type BenchStack, type BenchStore, startBenchStack } from '../parts/bench-stack.ts';
+import { type BenchStack, type BenchStore, NO_RATE_LIMIT, STORE_NAMES, startBenchStack } from '../parts/bench-stack.ts';
 import { fillGrowingEstate, shapeOf } from '../parts/growing-estate.ts';
 import { type Operation, prepareOperations } from '../parts/growth-operations.ts';
 import { childrenUs, processorUs } from '../parts/processor.ts';
 
 const MINIONS = { small: 500, usual: 5000, large: 100_000 };
-const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
 /** How much more an operation may grow than its job needs. */
 const MARGIN = 1.5;
 const IDLE = { duringMs: 2000, usedMs: 200, limitMs: 600_000 };
@@ -33,10 +32,9 @@ export const growth: Figure = {
 async function compareSizes(store: BenchStore, options: BenchOptions): Promise<Row[]> {
   const { repeats, large: isLarge, report } = options;
   const minions = isLarge ? MINIONS.large : MINIONS.usual;
-  const settings = { REQUESTS_PER_MINUTE: '100000000' };
-  await using smallBench = await startBenchStack(store, 1, settings);
+  await using smallBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const small = await prepareTrials(smallBench, MINIONS.small, options);
-  await using largeBench = await startBenchStack(store, 1, settings);
+  await using largeBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const large = await prepareTrials(largeBench, minions, options);
   const rows: Row[] = [];
   for (const [i, { what, needs, trial: ours }] of large.entries()) {

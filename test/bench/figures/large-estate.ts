@@ -158,9 +158,6 @@ async function fillEstate(bench: BenchStack, count: number, { report }: BenchOpt
     });
   }
   await fillBenchEstate(bench.api, 'm0');
-  // Estates exported from Salt contain references, which give writes and health checks more to do.
-  const outline = { port: { '!ref': 'pillar_0_1:n' } };
-  await bench.api.call('POST', '/pillars', { tgt_type: 'root', name: 'site', outline });
   const all = masters.flatMap(({ id: master, minions, bridges: [bridge] }) =>
     minions.map((id) => ({ master, id, bridge: bridge as BridgeClient })),
   );

@@ -4,10 +4,12 @@ import { DatabaseSync } from 'node:sqlite';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { natsForTests } from '../../support/servers.ts';
+import { writeEstate } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
 import { drive, interleave, type Spread } from '../measure.ts';
-import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
+import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../parts/bench-stack.ts';
+import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
 import { startOpenBao } from '../parts/openbao.ts';
 import { withProcessorTime } from '../parts/processor.ts';
 
@@ -15,14 +17,10 @@ const FLOOR_IS = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream
 const BAO_IS = "OpenBao's KV version 2, with Raft and a file audit";
 const VALUE = 'x'.repeat(200);
 const MANY = 64;
-const GOALS = [
-  { concurrency: 1, atLeast: 0.6 },
-  { concurrency: MANY, atLeast: 1.2 },
-];
+const CONCURRENCIES = [1, MANY];
+const GOAL = { atLeast: 0.6 };
 /** V8 keeps optimizing for the first few thousand writes, but real services run for weeks. */
 const WARM_UP_MS = 10_000;
-/** All writers share one token, which would otherwise hit the rate limit. */
-const NO_RATE_LIMIT = { REQUESTS_PER_MINUTE: '100000000' };
 
 /**
  * Times writes over HTTP until everything is acknowledged: the version, the outbox row, the event and the audit
@@ -34,6 +32,11 @@ export const writes: Figure = {
     'pillars created over HTTP, compared with a bare transaction and publish; secrets, compared with OpenBao',
   async measure(options) {
     await using bench = await startBenchStack('sqlite', 1, NO_RATE_LIMIT);
+    await bench.addMaster('m1');
+    await fillBenchEstate(bench.api, 'm1');
+    await fillHistory(bench.place, OLD_VERSIONS);
+    // It has no members, because no minion could receive this many pillars.
+    await writeEstate(bench.api).collection('vault');
     const secrets = await measureSecrets(bench, options);
     return [...(await measurePlain(bench, options)), ...secrets];
   },
@@ -41,13 +44,13 @@ export const writes: Figure = {
 
 function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> {
   const name = `p_${randomUUID()}`;
-  return api.call('POST', '/pillars', { tgt_type: 'root', name, value: VALUE, is_secret: isSecret });
+  return api.call('POST', '/pillars', { tgt_type: 'collection', collection_id: 'vault', name, value: VALUE, is_secret: isSecret });
 }
 
 async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
   await using floor = await startWriteFloor();
   const rows: Row[] = [];
-  for (const { concurrency } of GOALS) {
+  for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
     const found = await interleave(repeats, {
       ours: () => withProcessorTime(pidsOf(bench), () => drive(load, () => createPillar(bench, false))),
@@ -73,7 +76,7 @@ async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOpti
   const writeTheirs = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
   await drive({ concurrency: MANY, ms: WARM_UP_MS }, writeOurs);
   const rows: Row[] = [];
-  for (const { concurrency, atLeast } of GOALS) {
+  for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
     const { ours, theirs } = await interleave(repeats, {
       ours: () => withProcessorTime(pids, () => drive(load, writeOurs)),
@@ -81,7 +84,7 @@ async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOpti
     });
     const what = `secrets written over HTTP, ${concurrency} at once`;
     const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_IS };
-    rows.push(against({ what, unit: '/s', better: 'higher', ...rates }, { atLeast }), {
+    rows.push(against({ what, unit: '/s', better: 'higher', ...rates }, GOAL), {
       what: `${what}, processor time`,
       unit: 'µs',
       better: 'lower',

@@ -20,6 +20,9 @@ import { writeEstate } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
+export const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
+/** All callers share one token, which would otherwise hit the rate limit. */
+export const NO_RATE_LIMIT = { REQUESTS_PER_MINUTE: '100000000' };
 
 /** With the 256 MiB cache that the tests use, MongoDB stalls for seconds once an estate has about 70,000 secrets. */
 const MONGO_CACHE_GIB = 2;
@@ -141,28 +144,45 @@ export async function warmMerges(
   await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
 }
 
-/** There are 20 pillars, four in each of five scopes. One pillar per scope is a secret. */
+/** There are 20 pillars, four in each of five scopes. One pillar per scope holds a secret. */
 const PER_SCOPE = 4;
 const PLAIN_BYTES = 150;
 
-/** Creates the estate that all single-merge figures use. Its reply is about 3 KB. */
+/**
+ * Creates the estate that most figures use. Its reply is about 3 KB. It has references, secret fields, a rule and a
+ * schema, because an estate without them skips work in every merge and write.
+ */
 export async function fillBenchEstate(api: ApiClient, master: string): Promise<void> {
   const write = writeEstate(api);
   const tree = ['site', 'rack', 'role'];
   for (const [i, id] of tree.entries()) await write.collection(id, tree[i - 1]);
-  await write.minion(master, BENCH_MINION, ['role']);
+  await api.call('PUT', '/collections/role/rule', { field: 'roles', op: 'eq', value: 'web' }, { 'if-match': '*' });
+  const facts = { hostname: BENCH_MINION, os: { name: 'Debian', version: '13' }, ips: [], roles: ['web'] };
+  await api.call('POST', '/inventories', { master, minion_id: BENCH_MINION, ...facts });
+  await write.minion(master, BENCH_MINION, []);
   const targets: Record<string, string>[] = [
     { tgt_type: 'root' },
     ...tree.map((collection_id) => ({ tgt_type: 'collection', collection_id })),
     { tgt_type: 'minion', master, minion_id: BENCH_MINION },
   ];
-  for (const [s, target] of targets.entries()) {
-    for (let i = 0; i < PER_SCOPE; i++) {
-      const isSecret = i === 0;
-      const value = isSecret
-        ? `secret number ${s}`
-        : fromPlain({ n: i, ratio: 0.5, text: 'x'.repeat(PLAIN_BYTES) });
-      await write.pillar(target, `pillar_${s}_${i}`, value, isSecret);
-    }
-  }
+  for (const [s, target] of targets.entries())
+    for (let i = 0; i < PER_SCOPE; i++)
+      await api.call('POST', '/pillars', fromPlain({ ...target, name: `pillar_${s}_${i}`, ...contentOf(s, i) }));
+  await addSchema(api, 'root:pillar_0_1', 'n');
+}
+
+/** Two of the five scopes have a secret field and a reference, while the others have a whole secret. */
+function contentOf(scope: number, index: number): object {
+  const secret = `secret number ${scope}`;
+  const value = { n: index, ratio: 0.5, text: 'x'.repeat(PLAIN_BYTES) };
+  if (scope % 2 === 0) return index === 0 ? { value: secret, is_secret: true } : { value };
+  if (index === 0) return { outline: { user: 'app', password: { '!secret': secret } } };
+  return index === 1 ? { outline: { ...value, n: { '!ref': 'pillar_0_1:n' } } } : { value };
+}
+
+/** Requires a pillar to have a numeric field. */
+export async function addSchema(api: ApiClient, id: string, field: string): Promise<void> {
+  await api.call('PUT', '/review', { enabled: true });
+  const schema = { type: 'object', required: [field], properties: { [field]: { type: 'number' } } };
+  await api.call('PUT', `/schemas/${id}`, { schema }, { 'if-none-match': '*' });
 }

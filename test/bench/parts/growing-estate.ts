@@ -13,7 +13,7 @@ import { MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { type BenchStack, importRecords } from './bench-stack.ts';
+import { addSchema, type BenchStack, importRecords } from './bench-stack.ts';
 import { openFilled } from './fill.ts';
 
 export const MASTER = 'salt';
@@ -57,8 +57,9 @@ export function settingsOf(revision: number) {
 }
 
 /**
- * Fills an installation with rules, secrets, references to pillars and grains, and generated passwords. Collections,
- * secrets and outlines are imported, which also grows the audit log. The rest goes straight to the store, which is faster.
+ * Fills an installation with rules, a schema, secrets, secret fields, references to pillars and grains, and generated
+ * passwords. Collections, secrets and outlines are imported, which also grows the audit log. The rest goes straight to
+ * the store, which is faster.
  */
 export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promise<void> {
   await bench.addMaster(MASTER);
@@ -74,6 +75,7 @@ export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promis
   await writeEach(store, shape.sites, (n) =>
     plainPillars(collectionTarget(`site-${n}`, owner), ['base_2', 'dns', 'mirror']),
   );
+  await addSchema(bench.api, 'collection:role-2:service2_0', 'port');
   await writeEach(store, shape.minions, (n) => minionChanges(shape.minion(n)));
   if (bench.storePids.length > 0) await insertInventories(bench.place, shape);
   else await writeEach(store, shape.minions, (n) => [inventoryChange(shape.minion(n))]);
@@ -110,6 +112,7 @@ function secretsOf({ roles, sites }: Shape): object[] {
   const secret = (name: string) => ({ name, value: `the value of ${name}`, is_secret: true });
   const outlineOf = (n: number) => ({
     port: { '!ref': `service${n}_0:port` },
+    token: { '!secret': `the token of role ${n}` },
     balancer: { '!text': `\${colonnade:grains:site}-lb` },
     ...(hasPassword(n) && { password: { '!generate': { type: 'password', per: 'minion' } } }),
   });

@@ -61,7 +61,6 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
     await ask(`POST /proposals/${id}/approve`, { digest }, {}, approver);
     await ask(`POST /proposals/${id}/apply`);
   };
-  await ask('PUT /review', { enabled: true });
   let isProtected = false;
   const protect = async (isWanted: boolean) => {
     if (isWanted === isProtected) return;
