@@ -44,7 +44,10 @@ export interface HistoryStore {
   /** Lists the last version of each deleted pillar, in pid order. A short or empty page is not necessarily the last. */
   listDeleted(filter: { name?: string }, page: PageRequest): Promise<Page<PillarVersion>>;
   /** Lists the versions that entered, changed in or left these scopes. A short page is the last. */
-  listNewestChanges(scopes: readonly string[], ask: Omit<NewestAsk, 'fromTick'>): Promise<readonly VersionMark[]>;
+  listNewestChanges(
+    scopes: readonly string[],
+    ask: Omit<NewestAsk, 'fromTick'>,
+  ): Promise<readonly VersionMark[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
   keepOutlined(pids: readonly string[]): Promise<readonly string[]>;
   /** Lists every pillar that was in a scope at this tick or later, in order, and possibly some that left earlier. */

@@ -52,7 +52,10 @@ async function age(store: EstateStore, pids: readonly string[], rounds: number, 
     assert.equal((await listRecentChanges(store, SCOPES, span, FIRST_PAGE)).rows.length, length);
   const explain = async (at: number | string) => {
     const marks = await (await openPast(store, at, SCOPES)).scope('base');
-    assert.deepEqual(marks.map((mark) => mark.tick), pids.map(() => tick));
+    assert.deepEqual(
+      marks.map((mark) => mark.tick),
+      pids.map(() => tick),
+    );
   };
   const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
   return {
@@ -74,11 +77,17 @@ for (const { name, open, pillars, skip } of STORES) {
     await using counted = await open(t);
     const { store, count } = counted;
     const pids = numbered('p', pillars);
-    const first = [h.putMaster('m'), h.putMinion('m', 'web'), h.createPillar('left', SECRET), h.createPillar('gone')];
+    const first = [
+      h.putMaster('m'),
+      h.putMinion('m', 'web'),
+      h.createPillar('left', SECRET),
+      h.createPillar('gone'),
+    ];
     await importAll(store, [...first, ...pids.map((pid, n) => h.createPillar(pid, n % 2 ? SECRET : {}))]);
     await store.write(h.batch([await move(store, 'left', 'other'), h.deletePillar('gone')], [], { atMs: 1 }));
     const young = new Map<string, number>();
-    for (const [what, read] of Object.entries(await age(store, pids, 4, 1000))) young.set(what, await count(read));
+    for (const [what, read] of Object.entries(await age(store, pids, 4, 1000)))
+      young.set(what, await count(read));
     for (const [what, read] of Object.entries(await age(store, pids, 45, 2000)))
       await t.test(what, async (sub) => {
         const [before = 0, after] = [young.get(what), await count(read)];
@@ -102,13 +111,20 @@ for (const { name, open, pillars, skip } of STORES) {
     assert.ok(visited < 32, `${visited} rows`);
   });
 
-  test(`${name}: recent changes and the past agree with the whole history, whatever the dates`, { skip }, async (t) => {
+  test(`${name}: recent changes and the past agree with the whole history, whatever the dates`, {
+    skip,
+  }, async (t) => {
     await using counted = await open(t);
     const { store } = counted;
     const pids = numbered('p', 5);
     const write = (atMs: number, ...some: Mutation[]) => store.write(h.batch(some, [], { atMs }));
     await write(10, ...pids.map((pid) => h.createPillar(pid)));
-    await write(20, await move(store, 'p1', 'other'), await move(store, 'p2', 'prod'), h.updatePillar('p0', 1n));
+    await write(
+      20,
+      await move(store, 'p1', 'other'),
+      await move(store, 'p2', 'prod'),
+      h.updatePillar('p0', 1n),
+    );
     await write(90, h.updatePillar('p0', 2n), h.updatePillar('p1', 2n));
     const { clock } = await write(30, await move(store, 'p1', 'third'), h.deletePillar('p3'));
     const record = { pid: 'p3', ...placeOf('p3', 'other'), value: 1n, isSecret: false };
@@ -119,7 +135,9 @@ for (const { name, open, pillars, skip } of STORES) {
     const histories = await Promise.all(pids.map((pid) => store.listVersions(pid)));
     const show = ({ pid, tick }: { pid: string; tick: number }) => `${pid}@${tick}`;
     const changes = histories
-      .flatMap((all) => all.filter((one, i) => [one, all[i - 1] ?? one].some((v) => SCOPES.includes(v.pillarenv))))
+      .flatMap((all) =>
+        all.filter((one, i) => [one, all[i - 1] ?? one].some((v) => SCOPES.includes(v.pillarenv))),
+      )
       .sort((a, b) => b.tick - a.tick);
     for (const span of [EVER, { sinceMs: 20, untilMs: 90 }, { ...EVER, sinceMs: 35 }])
       for (const limit of [1, 3, 50]) {
@@ -130,7 +148,10 @@ for (const { name, open, pillars, skip } of STORES) {
     for (let tick = 0; tick <= 7; tick++) {
       const then = histories.flatMap((all) => all.findLast((one) => one.tick <= tick) ?? []);
       const stood = then.filter(({ op, pillarenv }) => op !== 'delete' && pillarenv === 'base');
-      assert.deepEqual((await (await openPast(store, tick, SCOPES)).scope('base')).map(show), stood.map(show));
+      assert.deepEqual(
+        (await (await openPast(store, tick, SCOPES)).scope('base')).map(show),
+        stood.map(show),
+      );
     }
     const tickAt = async (ms: number) => (await openPast(store, new Date(ms).toISOString(), SCOPES)).tick;
     assert.deepEqual(await Promise.all([19, 50, 90, 95].map(tickAt)), [1, 2, 6, 7]);

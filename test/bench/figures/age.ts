@@ -6,7 +6,16 @@ import { writeEstate } from '../../support/stack.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { inTurns, type Spread } from '../measure.ts';
-import { askForPillar, BENCH_MINION, type BenchStack, type BenchStore, fillBenchEstate, NO_RATE_LIMIT, STORE_NAMES, startBenchStack } from '../parts/bench-stack.ts';
+import {
+  askForPillar,
+  BENCH_MINION,
+  type BenchStack,
+  type BenchStore,
+  fillBenchEstate,
+  NO_RATE_LIMIT,
+  STORE_NAMES,
+  startBenchStack,
+} from '../parts/bench-stack.ts';
 import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
 
 const YOUNG_VERSIONS = OLD_VERSIONS / 10;
@@ -37,7 +46,9 @@ async function compareAges(store: BenchStore, { repeats, trialMs }: BenchOptions
     // Trials are short, so that their writes add little history.
     const { ours, floor } = await inTurns(repeats, trialMs / 4, { ours: old[name], floor: young[name] });
     const what = `${STORE_NAMES[store]}, ${OLD_VERSIONS.toLocaleString('en')} versions: ${name}`;
-    rows.push(against({ what, unit: 'ms', better: 'lower', ours: toMs(ours), floor: toMs(floor), floorIs }, GOAL));
+    rows.push(
+      against({ what, unit: 'ms', better: 'lower', ours: toMs(ours), floor: toMs(floor), floorIs }, GOAL),
+    );
   }
   return rows;
 }
@@ -47,7 +58,9 @@ async function prepareOperations(bench: BenchStack, versions: number) {
   const bridge = bench.connect(await bench.addMaster('m1'));
   await fillBenchEstate(api, 'm1');
   await fillHistory(bench.place, versions);
-  const { clock } = (await api.call('POST', '/collections', { id: 'last', name: 'last' })).value as { clock: bigint };
+  const { clock } = (await api.call('POST', '/collections', { id: 'last', name: 'last' })).value as {
+    clock: bigint;
+  };
   const get = (url: string) => () => api.call('GET', url);
   const role = { tgt_type: 'collection', collection_id: 'role' };
   return {

@@ -5,7 +5,13 @@ import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { waitFor } from '../../support/wait-for.ts';
 import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { interleave } from '../measure.ts';
-import { type BenchStack, type BenchStore, NO_RATE_LIMIT, STORE_NAMES, startBenchStack } from '../parts/bench-stack.ts';
+import {
+  type BenchStack,
+  type BenchStore,
+  NO_RATE_LIMIT,
+  STORE_NAMES,
+  startBenchStack,
+} from '../parts/bench-stack.ts';
 import { fillGrowingEstate, shapeOf } from '../parts/growing-estate.ts';
 import { type Operation, prepareOperations } from '../parts/growth-operations.ts';
 import { childrenUs, processorUs } from '../parts/processor.ts';

@@ -44,7 +44,13 @@ export const writes: Figure = {
 
 function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> {
   const name = `p_${randomUUID()}`;
-  return api.call('POST', '/pillars', { tgt_type: 'collection', collection_id: 'vault', name, value: VALUE, is_secret: isSecret });
+  return api.call('POST', '/pillars', {
+    tgt_type: 'collection',
+    collection_id: 'vault',
+    name,
+    value: VALUE,
+    is_secret: isSecret,
+  });
 }
 
 async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {

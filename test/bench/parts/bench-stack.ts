@@ -156,7 +156,12 @@ export async function fillBenchEstate(api: ApiClient, master: string): Promise<v
   const write = writeEstate(api);
   const tree = ['site', 'rack', 'role'];
   for (const [i, id] of tree.entries()) await write.collection(id, tree[i - 1]);
-  await api.call('PUT', '/collections/role/rule', { field: 'roles', op: 'eq', value: 'web' }, { 'if-match': '*' });
+  await api.call(
+    'PUT',
+    '/collections/role/rule',
+    { field: 'roles', op: 'eq', value: 'web' },
+    { 'if-match': '*' },
+  );
   const facts = { hostname: BENCH_MINION, os: { name: 'Debian', version: '13' }, ips: [], roles: ['web'] };
   await api.call('POST', '/inventories', { master, minion_id: BENCH_MINION, ...facts });
   await write.minion(master, BENCH_MINION, []);
@@ -167,7 +172,11 @@ export async function fillBenchEstate(api: ApiClient, master: string): Promise<v
   ];
   for (const [s, target] of targets.entries())
     for (let i = 0; i < PER_SCOPE; i++)
-      await api.call('POST', '/pillars', fromPlain({ ...target, name: `pillar_${s}_${i}`, ...contentOf(s, i) }));
+      await api.call(
+        'POST',
+        '/pillars',
+        fromPlain({ ...target, name: `pillar_${s}_${i}`, ...contentOf(s, i) }),
+      );
   await addSchema(api, 'root:pillar_0_1', 'n');
 }
 

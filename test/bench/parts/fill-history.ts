@@ -25,8 +25,11 @@ export async function fillHistory(place: string, versions: number): Promise<void
   const rounds = versions / PILLARS;
   for (let round = 1; round <= rounds; round++) {
     const id = randomUUID();
-    const changes = records.map((record): ImportChange =>
-      round === 1 ? { kind: 'pillar.create', record } : { kind: 'pillar.update', pid: record.pid, expectTick: undefined, ...content },
+    const changes = records.map(
+      (record): ImportChange =>
+        round === 1
+          ? { kind: 'pillar.create', record }
+          : { kind: 'pillar.update', pid: record.pid, expectTick: undefined, ...content },
     );
     await store.stageImport(id, changes);
     const atMs = Date.now() - (rounds - round) * ROUND_MS;

@@ -18,20 +18,26 @@ function filterBy(source: VersionSource, isByTick: boolean): { filter: Document;
 
 /** @param within the session and time limit for every operation */
 export function createHistoryRows({ versions, pillars }: Tables, within: object): HistoryRows {
-  const aggregate = (hint: Document, ...stages: Document[]) => versions.aggregate(stages, { ...within, hint }).toArray();
+  const aggregate = (hint: Document, ...stages: Document[]) =>
+    versions.aggregate(stages, { ...within, hint }).toArray();
   const readPids = async (filter: Document, hint: Document, limit: number) => {
     const options = { ...within, hint, sort: hint, limit, projection: ONLY_PID };
     return (await versions.find(filter, options).toArray()).map(({ pid }) => pid);
   };
   // A `$group` that needs only one version of each pillar lets MongoDB skip the others in the index.
   const group = async (hint: Document, $match: Document, ...rest: Document[]) =>
-    (await aggregate(hint, { $match }, { $sort: hint }, { $group: { _id: '$pid' } }, ...rest)).map(({ _id }) => String(_id));
+    (await aggregate(hint, { $match }, { $sort: hint }, { $group: { _id: '$pid' } }, ...rest)).map(
+      ({ _id }) => String(_id),
+    );
   const keep = (pids: readonly string[], hint: Document, filter: Document) =>
     pids.length === 0 ? [] : group(hint, { ...filter, pid: { $in: pids } });
   return {
     async findNewest(source, { after, limit, sinceMs, untilMs, fromTick }) {
       const { filter, hint } = filterBy(source, sinceMs === undefined);
-      const where = { tick: { from: fromTick, upTo: after?.tick }, updatedAtMs: { from: sinceMs, below: untilMs } };
+      const where = {
+        tick: { from: fromTick, upTo: after?.tick },
+        updatedAtMs: { from: sinceMs, below: untilMs },
+      };
       const rest = after && { $or: [{ tick: { $lt: after.tick } }, { pid: { $gt: after.pid } }] };
       const options = { ...within, hint, limit, sort: { tick: -1, pid: 1 }, projection: NO_VALUE } as const;
       const wanted: Document = { ...filter, ...filterOf('marks', where), ...rest };
@@ -68,7 +74,9 @@ export function createHistoryRows({ versions, pillars }: Tables, within: object)
       const seen = [...new Set(next)];
       // Grouping skips long histories, but it cannot stop at the end of a page.
       const isEnough = next.length < limit * VERSIONS_EACH || seen.length > limit;
-      const found = isEnough ? seen : await group(INDEX.versionEnv, filter, { $sort: { _id: 1 } }, { $limit: limit + 1 });
+      const found = isEnough
+        ? seen
+        : await group(INDEX.versionEnv, filter, { $sort: { _id: 1 } }, { $limit: limit + 1 });
       return { pids: found.slice(0, limit), next: found.length > limit ? found[limit - 1] : undefined };
     },
     keepStood: (pids, pillarenvs) => keep(pids, INDEX.versionEnv, { pillarenv: { $in: pillarenvs } }),

@@ -141,4 +141,3 @@ export function addAfter(table: Table, filter: Document, after: string): Documen
   const range = { $gte: master, ...(filter.master === undefined ? {} : { $eq: filter.master }) };
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }
-

@@ -7,7 +7,12 @@ type PageAsk = Parameters<HistoryStore['readScopePage']>[1];
 
 const PIDS_AT_ONCE = 500;
 
-export async function readScopePage(rows: Rows, { incarnation, tick }: Clock, pillarenv: string, ask: PageAsk): Promise<ScopePage> {
+export async function readScopePage(
+  rows: Rows,
+  { incarnation, tick }: Clock,
+  pillarenv: string,
+  ask: PageAsk,
+): Promise<ScopePage> {
   const { pids, next } = await findPids(rows, pillarenv, ask);
   const newest = await rows.findEnds(pids, 'last');
   const changed = newest.filter(({ op }) => op !== 'create');
@@ -18,7 +23,9 @@ export async function readScopePage(rows: Rows, { incarnation, tick }: Clock, pi
     ...newest,
   ];
   const byPid = Map.groupBy(found, pidOf);
-  const marks = pids.flatMap((pid) => byPid.get(pid)?.filter((one, i, all) => one.tick !== all[i - 1]?.tick) ?? []);
+  const marks = pids.flatMap(
+    (pid) => byPid.get(pid)?.filter((one, i, all) => one.tick !== all[i - 1]?.tick) ?? [],
+  );
   return { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor(), marks, next };
 }
 

@@ -34,7 +34,11 @@ export type HistoryRows = {
    * Finds the pillars that were ever in a scope, in pid order.
    * @returns the pids, and as `next` the last one if there may be more
    */
-  findStood(pillarenv: string, after: string, limit: number): Await<{ pids: string[]; next: string | undefined }>;
+  findStood(
+    pillarenv: string,
+    after: string,
+    limit: number,
+  ): Await<{ pids: string[]; next: string | undefined }>;
   /** Returns those of the pillars that were ever in one of the scopes. */
   keepStood(pids: readonly string[], pillarenvs: readonly string[]): Await<string[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote. */

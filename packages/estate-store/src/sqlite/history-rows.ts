@@ -23,11 +23,16 @@ export function createHistoryRows(db: Db): HistoryRows {
   return {
     findNewest(source, { after, limit, sinceMs, untilMs, fromTick }) {
       const params: SQLInputValue[] = [];
-      const where = { tick: { from: fromTick, upTo: after?.tick }, updatedAtMs: { from: sinceMs, below: untilMs } };
+      const where = {
+        tick: { from: fromTick, upTo: after?.tick },
+        updatedAtMs: { from: sinceMs, below: untilMs },
+      };
       const filter = filterBy(source, sinceMs === undefined ? 'tick' : 'time', params);
       const conditions = [filter, ...conditionsOf('marks', where, params), '(tick != ? OR pid > ?)'];
       const sql = `${SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
-      return db.lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit).map((one) => toRow('marks', one));
+      return db
+        .lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit)
+        .map((one) => toRow('marks', one));
     },
     findLater(source, field, above) {
       const params: SQLInputValue[] = [];

@@ -402,8 +402,10 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   // Only the names of policies usually contain a slash, so other writes don't pay for this index.
   pillars_with_slash: `CREATE INDEX pillars_with_slash ON pillars (tgt_type, name) WHERE instr(name, '/') > 0`,
   outlines_by_env: 'CREATE INDEX outlines_by_env ON pillars (pillarenv, tick) WHERE has_outline IS NOT NULL',
-  pillar_versions_by_tick: 'CREATE INDEX pillar_versions_by_tick ON pillar_versions (pillarenv, tick, pid DESC)',
-  pillar_versions_by_time: 'CREATE INDEX pillar_versions_by_time ON pillar_versions (pillarenv, updated_at_ms)',
+  pillar_versions_by_tick:
+    'CREATE INDEX pillar_versions_by_tick ON pillar_versions (pillarenv, tick, pid DESC)',
+  pillar_versions_by_time:
+    'CREATE INDEX pillar_versions_by_time ON pillar_versions (pillarenv, updated_at_ms)',
   relocations_by_tick: `CREATE INDEX relocations_by_tick ON pillar_versions (tick, pid DESC) WHERE ${IS_RELOCATION}`,
   relocations_by_time: `CREATE INDEX relocations_by_time ON pillar_versions (updated_at_ms) WHERE ${IS_RELOCATION}`,
   deletions: "CREATE INDEX deletions ON pillar_versions (pid, name) WHERE op = 'delete'",

@@ -1,7 +1,17 @@
 // Builds the SQL for any table from its description in `records.ts`.
 import type { SQLInputValue } from 'node:sqlite';
 import { toPlain } from '@colonnade/value';
-import { ALL_TABLES, FIELDS, type Kind, keyFieldsOf, ofEach, type RowOf, type StoredField, snakeCase, type Table } from '../records/records.ts';
+import {
+  ALL_TABLES,
+  FIELDS,
+  type Kind,
+  keyFieldsOf,
+  ofEach,
+  type RowOf,
+  type StoredField,
+  snakeCase,
+  type Table,
+} from '../records/records.ts';
 import type { Query, Range, Where } from '../records/rows.ts';
 import { readText } from '../records/text.ts';
 import { readMinionCursor } from '../rules/page.ts';
@@ -170,4 +180,3 @@ export function find<T extends Table>(db: Db, table: T, query: Query): RowOf[T][
   const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${by} LIMIT ${isWritten ? limit : '?'} OFFSET ?`;
   return db.lists(sql, ...params, skip).map((found) => toRow(table, found));
 }
-

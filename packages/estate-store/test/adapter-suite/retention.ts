@@ -46,7 +46,8 @@ export function testRetention(create: h.CreateHarness): void {
       assert.deepEqual(await valuesOf(store, 'p1'), [5]);
       assert.deepEqual([(await store.getPillar('p1'))?.value, await h.look(store)], [5n, before]);
       assert.equal(
-        (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor.tick,
+        (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor
+          .tick,
         0,
       );
     });

@@ -241,9 +241,7 @@ export async function dump(store: EstateStore): Promise<string> {
     rewrap: await store.readRewrap(),
     keys: await store.countKeyUse(),
     sealed: await store.listSealed('k2', page),
-    scopes: await Promise.all(
-      scopes.map((scope) => readScopeHistory(store, scope)),
-    ),
+    scopes: await Promise.all(scopes.map((scope) => readScopeHistory(store, scope))),
     snapshot: { ...snapshot, clock: snapshot.clock.tick },
   };
   return `${JSON.stringify(all, storedValueReplacer, 1)}\n`;

@@ -29,7 +29,11 @@ async function catchUp(store: Store, { clock: since, graph }: Known): Promise<Kn
   if (changed === 'all') return undefined;
   const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
   for await (const pillarenv of inPieces(scopes))
-    for (const pillar of await store.pickPillars({ pillarenv, hasOutline: true, tick: { above: since.tick } }))
+    for (const pillar of await store.pickPillars({
+      pillarenv,
+      hasOutline: true,
+      tick: { above: since.tick },
+    }))
       addPillar(graph, pillar);
   return { clock, graph };
 }

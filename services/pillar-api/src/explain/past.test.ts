@@ -26,7 +26,12 @@ function storeOf(scopes: Record<string, VersionMark[]>, lives: string[] = []) {
       asked.push(scope);
       return scopes[scope]?.map(({ pid }) => pid) ?? [];
     },
-    readScopePage: async (scope) => ({ clock: readClock(), historyFloor: FLOOR, marks: scopes[scope] ?? [], next: undefined }),
+    readScopePage: async (scope) => ({
+      clock: readClock(),
+      historyFloor: FLOOR,
+      marks: scopes[scope] ?? [],
+      next: undefined,
+    }),
     async findScopeChange(scope, { afterMs }) {
       const later = scopes[scope]?.filter(({ updatedAtMs }) => updatedAtMs > afterMs);
       return { clock: readClock(), tick: later?.sort((a, b) => a.tick - b.tick)[0]?.tick };

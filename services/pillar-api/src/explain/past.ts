@@ -63,7 +63,9 @@ function readHead(store: Store): Promise<{ clock: Clock; historyFloor: HistoryFl
 }
 
 async function findNextChanges(store: Store, pillarenvs: readonly string[], afterMs: number) {
-  const found = await Array.fromAsync(pillarenvs, (one) => store.findScopeChange(one, { pids: undefined, afterMs }));
+  const found = await Array.fromAsync(pillarenvs, (one) =>
+    store.findScopeChange(one, { pids: undefined, afterMs }),
+  );
   return found.flatMap(({ tick }) => (tick === undefined ? [] : { tick, updatedAtMs: afterMs + 1 }));
 }
 
@@ -71,7 +73,9 @@ async function findNextChanges(store: Store, pillarenvs: readonly string[], afte
 async function readScope(store: Store, pillarenv: string, at: number): Promise<Known> {
   const marks: VersionMark[] = [];
   for await (const pids of inPieces(await store.listScopePids(pillarenv, at)))
-    marks.push(...(await store.readScopePage(pillarenv, { pids, at, after: undefined, limit: pids.length })).marks);
+    marks.push(
+      ...(await store.readScopePage(pillarenv, { pids, at, after: undefined, limit: pids.length })).marks,
+    );
   return { marks: standingAt(at, pillarenv, marks), floor: lastOf(trimmedOf(marks)) };
 }
 

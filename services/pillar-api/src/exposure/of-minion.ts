@@ -114,8 +114,14 @@ export async function findForMinion(deps: Deps, asked: MinionQuery, cursor?: str
     pillarenvs.add(collectionEnv(id));
     for (const { record } of await tree.statesOf(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
-  const past = await readPast(store, pillarenvs, new Set(Array.from(delivered(pillars).keys(), ({ pid }) => pid)));
-  const ever = delivered(new Map([...pillars, ...Array.from(past.stood.keys(), (one) => [one, 'former-scope'] as const)]));
+  const past = await readPast(
+    store,
+    pillarenvs,
+    new Set(Array.from(delivered(pillars).keys(), ({ pid }) => pid)),
+  );
+  const ever = delivered(
+    new Map([...pillars, ...Array.from(past.stood.keys(), (one) => [one, 'former-scope'] as const)]),
+  );
   const listed = withEarlier(pillars, ever, past);
   const moved = await createMovedFinder(store)(formerFields(ever, past));
   const findings = [

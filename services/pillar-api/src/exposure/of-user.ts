@@ -12,7 +12,8 @@ import { type Offers, type Reveal, traceFormerFields, traceUser } from './trace.
 import { type Place, readPlace, STAGES, writePlace } from './user-cursor.ts';
 
 type Deps = {
-  store: ProposalStore & Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'keepOutlined'>;
+  store: ProposalStore &
+    Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'keepOutlined'>;
   bus: Pick<Bus, 'request'>;
   call: Call;
 };

@@ -22,7 +22,11 @@ const AT_ONCE = 250;
  * those with outlines, whose fields and references can lead to other pillars.
  * @param listed the pids that the scopes deliver now
  */
-export async function readPast(store: Store, pillarenvs: ReadonlySet<string>, listed: ReadonlySet<string>): Promise<Past> {
+export async function readPast(
+  store: Store,
+  pillarenvs: ReadonlySet<string>,
+  listed: ReadonlySet<string>,
+): Promise<Past> {
   const past: Past = { stood: new Map(), now: new Map() };
   for await (const marks of readChanged(store, pillarenvs)) {
     const outlined = new Set(await store.keepOutlined(marks.map(({ pid }) => pid)));
@@ -58,7 +62,11 @@ async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVe
   } while (after !== undefined);
 }
 
-async function addVersions({ stood }: Past, versions: AsyncIterable<PillarVersion>, pillarenvs: ReadonlySet<string>): Promise<void> {
+async function addVersions(
+  { stood }: Past,
+  versions: AsyncIterable<PillarVersion>,
+  pillarenvs: ReadonlySet<string>,
+): Promise<void> {
   const alike = new Map<string, Set<string>>();
   for await (const version of versions) {
     if (!pillarenvs.has(version.pillarenv)) continue;

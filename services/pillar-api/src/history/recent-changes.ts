@@ -29,7 +29,11 @@ export async function listRecentChanges(
   return await fillPage(
     page,
     async ({ after, limit }) => {
-      const marks = await store.listNewestChanges(scopes, { ...period, after: readKey(after), limit: limit + 1 });
+      const marks = await store.listNewestChanges(scopes, {
+        ...period,
+        after: readKey(after),
+        limit: limit + 1,
+      });
       const { rows, next } = cutPage(marks, { after, limit }, keyOf);
       return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
     },
