@@ -12,6 +12,9 @@ test('the statements that read a scope, a minion and a pillar are compiled once,
   const read = async (name: string) => {
     await h.look(store, { scopes: [name], minions: [{ master: name, id: name }] });
     await store.findPillar('root', 'root', name, name);
+    await store.pickPillars({ pillarenv: [name], hasOutline: true, tick: { above: 1 } });
+    await store.listOutlines({ after: name, limit: 10 });
+    await store.readOutbox(100);
   };
   const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
   await read('a');

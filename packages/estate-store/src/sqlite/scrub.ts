@@ -28,7 +28,7 @@ export function createScrubber(db: Db, busyTimeoutMs: number): Scrubber {
         if (due === triedFor && !again) return false;
         triedFor = due;
         db.exec(`PRAGMA busy_timeout = ${Math.min(WAIT_MS, busyTimeoutMs)}`);
-        if (rewrittenFor !== due) db.exec('VACUUM');
+        if (rewrittenFor !== due) db.exec('PRAGMA temp_store = FILE; VACUUM');
         rewrittenFor = due;
         // A reader on an older snapshot prevents truncating the WAL, so leave that to the next attempt.
         if (db.get<{ busy: number }>('PRAGMA wal_checkpoint(TRUNCATE)')?.busy !== 0) return false;

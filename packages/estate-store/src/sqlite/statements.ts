@@ -157,11 +157,9 @@ export function keyParams(table: Table, key: string): string[] {
 }
 
 /**
- * SQLite recompiles a statement on every run if its limit, or a flag that selects its index, is a bound parameter. That
- * takes far longer than reading one row, so flags and these limits are inlined in the SQL.
+ * SQLite recompiles a statement on every run if its limit, or a flag that selects its index, is a bare parameter. That
+ * takes far longer than reading one row, so flags are inlined, and the limit has a unary plus.
  */
-const WRITTEN_LIMITS: ReadonlySet<number> = new Set([-1, 1, 2]);
-
 export function find<T extends Table>(db: Db, table: T, query: Query): RowOf[T][] {
   const { where = {}, after, order = 'first', limit = -1, skip = 0 } = query;
   const { select, key } = SQL[table];
@@ -173,10 +171,8 @@ export function find<T extends Table>(db: Db, table: T, query: Query): RowOf[T][
     params.push(...last);
   }
   const by = order === 'first' ? key : SQL[table].last;
-  const isWritten = WRITTEN_LIMITS.has(limit);
-  if (!isWritten) params.push(limit);
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
-  const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${by} LIMIT ${isWritten ? limit : '?'} OFFSET ?`;
-  return db.lists(sql, ...params, skip).map((found) => toRow(table, found));
+  const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${by} LIMIT +? OFFSET ?`;
+  return db.lists(sql, ...params, limit, skip).map((found) => toRow(table, found));
 }

@@ -3,7 +3,7 @@ import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CoverageOf } from '../effects/coverage.ts';
 import type { Dependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
-import { follow, targetsOf } from '../effects/graph.ts';
+import { createGraph, follow, type Graph, targetsOf } from '../effects/graph.ts';
 import type { SchemaRunner } from '../effects/misfits.ts';
 import { EVERY_NAME, namesOf } from '../effects/mutated.ts';
 import { inPieces } from '../effects/pieces.ts';
@@ -48,12 +48,13 @@ export async function compareMinions(
   verdicts: Verdicts,
 ): Promise<Compared> {
   const { store, references, schemas, compatibility } = parts;
+  let readGraph = createGraphReader(parts);
   const mayBreakReferences = async () =>
-    !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, records));
+    !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(readGraph, records));
   const mayBreakSchemas = async () =>
     showsEffects
       ? verdicts.schemas !== 'skip'
-      : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, records));
+      : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
   let clock = await parts.clock.recall();
   let [firstBroken, checksSchemas] = [await mayBreakReferences(), await mayBreakSchemas()];
   let dependencies: Dependencies | undefined;
@@ -62,6 +63,7 @@ export async function compareMinions(
   // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
   // checks are needed.
   clock = await parts.clock.read();
+  readGraph = createGraphReader(parts);
   firstBroken ||= await mayBreakReferences();
   checksSchemas ||= await mayBreakSchemas();
   const onDependencies = (found: Dependencies) => {
@@ -88,25 +90,40 @@ export async function compareMinions(
   return { effects: found, coverageOf, warnings, clock, dependencies };
 }
 
-async function touchesReferences({ store, references }: EffectParts, records: readonly RecordChange[]) {
+/** The stores that have had an outline. Asking again could only save a read of the cache. */
+const outlined = new WeakSet<Store>();
+
+/** Lets both checks share one read of the references. */
+function createGraphReader({ store, references }: EffectParts): ReferenceCache {
+  let graph: Promise<Graph> | undefined;
+  const read = async () => {
+    if (!outlined.has(store) && !(await hasOutlines(store))) return createGraph();
+    outlined.add(store);
+    return await references();
+  };
+  return () => {
+    graph ??= read();
+    return graph;
+  };
+}
+
+async function touchesReferences(references: ReferenceCache, records: readonly RecordChange[]) {
   const pillars = ofKind(records, 'pillar');
   const written = receivedSides(pillars);
   if (written.length === 0) return false;
   if (pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0)) return true;
-  if (!(await hasOutlines(store))) return false;
   const { targets, referrers } = await references();
   if (targets.size === 0) return false;
   return namesOf(written).some((name) => name === EVERY_NAME || targets.has(name) || referrers.has(name));
 }
 
-async function touchesSchemas({ store, references }: EffectParts, records: readonly RecordChange[]) {
+async function touchesSchemas(store: Store, references: ReferenceCache, records: readonly RecordChange[]) {
   if (ofKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
   const movesScopes = records.some(changesScopes);
   const written = namesOf(receivedSides(ofKind(records, 'pillar')));
   if ((!movesScopes && written.length === 0) || !(await store.hasSchemas())) return false;
   if (movesScopes || written.includes(EVERY_NAME)) return true;
-  const graphs = (await hasOutlines(store)) ? [await references()] : [];
-  for await (const names of inPieces(follow(graphs, 'referrers', written)))
+  for await (const names of inPieces(follow([await references()], 'referrers', written)))
     if (await store.hasSchemas(names)) return true;
   return false;
 }
