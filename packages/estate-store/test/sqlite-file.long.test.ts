@@ -54,12 +54,12 @@ async function assertRefused(
   return thrown;
 }
 
-/** Mounts a 1 MB file system with a ballast file on it, if the process is allowed to. */
+/** Mounts a small file system with a ballast file on it, if the process is allowed to. */
 function mountSmallDisk(at: string) {
   const ballast = join(at, 'ballast');
   let isMounted = false;
   try {
-    execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', at], { stdio: 'ignore' });
+    execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', 'size=1200k', 'tmpfs', at], { stdio: 'ignore' });
     isMounted = true;
     writeFileSync(ballast, Buffer.alloc(400_000));
   } catch {}
@@ -260,7 +260,7 @@ describe('the estate file', () => {
   });
 
   test('a write beyond the size limit fails atomically as unavailable, and the writer keeps running', async () => {
-    await using store = await openSqliteStore({ path, maxBytes: 400_000 });
+    await using store = await openSqliteStore({ path, maxBytes: 500_000 });
     await create(store, 'small');
     const full = await assertRefused(
       create(store, 'big', 'x'.repeat(1_000_000)),
@@ -289,7 +289,7 @@ describe('the estate file', () => {
     mkdirSync(join(folder, 'data'));
     using disk = mountSmallDisk(join(folder, 'data'));
     t.diagnostic(disk.isMounted ? 'on a small tmpfs' : 'no right to mount: with a limit of the file instead');
-    const options = disk.isMounted ? { path } : { path, maxBytes: 400_000 };
+    const options = disk.isMounted ? { path } : { path, maxBytes: 500_000 };
     const acked: string[] = [];
     {
       await using store = await openSqliteStore(options);
