@@ -63,6 +63,11 @@ const scenes = {
   },
   events: open('system/events', 'shop:order.*'),
   'dead-letters': open('system/events/billing', 'order-1042'),
+  async 'dead-letter'() {
+    await tab.go('system/events/billing');
+    await tab.button('order-1042').click();
+  },
+  publisher: open('system/events/shop', 'is not declared'),
   async hooks() {
     await open('system/generations', 'got a warning from')();
     await tab.button('Details').first().click();
@@ -145,7 +150,8 @@ await holdBackValue(world);
 await writeHook(world, 'echo "no route to lb-2.example" >&2; exit 1');
 await writeHook(world, 'echo "the CMDB is slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
 await write.minion(MASTER, 'db-1.example', ['databases']);
-await system.addDeadLetters(['order-1041', 'order-1042']);
+const shop = await system.addDeadLetters(['order-1041', 'order-1042']);
+await shop.call('POST /events', { id: 'order-1043', type: 'order.payed' });
 await system.sendFromCluster([['admin', 'update', 'ingresstlses', 'common-tls']]);
 system.receiver.audit = 503;
 await take(scenes);

@@ -360,7 +360,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         tab.page.getByRole('region', { name }).getByText(text).first().waitFor(FEW_SURVEYS);
       await card('Waiting for you', 'Accept or refuse 1 pending minion');
       await card('Expires', 'The token for intern');
-      await card('Unhealthy', 'No minion has received a pillar yet');
+      await card('Health', 'No minion has received a pillar yet');
       await card('Changed in the last day', 'created fresh in base');
       await tab.go('health');
       await tab.sees('20 days to the next expiry');

@@ -72,7 +72,11 @@ export async function startSystem() {
         const { id } = await admin('POST /tasks', {
           tpl_id: 'deploy',
           minions: [{ master: MASTER, minion_id: 'shop-1.example' }],
-          pillars: [{ name: 'version', value: '2026.11.3' }],
+          pillars: [
+            { name: 'version', value: '2026.11.3' },
+            { name: 'rollout', value: { batch: 5, drain: true } },
+            { name: 'registry_password', value: 'correct horse', is_secret: true },
+          ],
           expires_in_s: 3600,
         });
         await admin(`POST /tasks/${id}/state`, { state });
@@ -81,13 +85,15 @@ export async function startSystem() {
     },
     /** Has `shop` publish events that the webhook of `billing` refuses. */
     async addDeadLetters(ids: readonly string[]) {
-      const shop = await register('shop', { types: [{ type: 'order.placed' }] });
+      const shop = await register('shop', { types: [{ type: 'order.placed' }, { type: 'cart.filled' }] });
       await register('billing', { subscription: { events: ['shop:order.*'], webhook: `${origin}/events` } });
-      for (const id of ids) await shop.call('POST /events', { id, type: 'order.placed' });
+      const data = { total: 42, currency: 'EUR', items: ['kettle', 'tea'] };
+      for (const id of ids) await shop.call('POST /events', { id, type: 'order.placed', subject: '/orders', data });
       await eventually(
         'the dead letters',
         async () => (await admin('GET /services/billing/subscription')).dead_letters === ids.length,
       );
+      return shop;
     },
     /** Sends records as the API server of the cluster `prod` would. Each is a user, a verb, a resource and a name. */
     async sendFromCluster(records: readonly (readonly [string, string, string, string])[]) {

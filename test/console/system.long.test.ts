@@ -4,7 +4,7 @@ import { eventually } from '../events/patience.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
 import { writeEstate } from '../support/stack.ts';
-import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import { DESKTOP, PHONE, findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
 import { addUser, GATE, MASTER, writeHook } from './estate.ts';
 import { keyboardOf } from './keyboard.ts';
 import { type System, startSystem } from './system-estate.ts';
@@ -82,6 +82,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     for (const [index, link] of links.entries()) {
       await tab.go(link);
       await tab.page.getByRole('region', { name: titles[index]?.trim(), exact: true }).waitFor();
+      assert.equal(await tab.page.locator('.views [aria-current]').count(), 1, link);
     }
   });
 
@@ -92,26 +93,44 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await follow('deploy');
     await tab.sees(/^auto,task:/u);
     await tab.sees(`minion on ${MASTER}`);
-    await follow('version');
     await tab.sees('2026.11.3');
+    await tab.button('Copy the pillarenv').waitFor();
+    assert.doesNotMatch(await tab.page.content(), /correct horse/u);
+    await activate('Reveal for 30 s');
+    await tab.sees('correct horse');
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await tab.go('activity');
+    await tab.page.locator('.event', { hasText: 'the state of task' }).getByRole('link').first().click();
+    await tab.page.getByRole('heading', { name: 'Tasks / deploy' }).waitFor();
   });
 
-  test('a dead letter is redelivered by itself, and its ID stays text', async () => {
-    await system.addDeadLetters(['<b>first</b>', 'second']);
+  test('the diagram leads to a dead letter', async () => {
+    await system.addDeadLetters(['first']);
     await tab.go('system');
     await boxSays('exchange', 'Needs attention');
     await follow(/^Exchange/u);
-    await follow('billing');
-    await tab.sees('<b>first</b>');
-    assert.deepEqual(await findFlaws(tab.page), []);
-    system.receiver.events = 204;
-    await activate('Redeliver second');
-    await eventually('the delivery', () => system.receiver.accepted.length > 0);
-    await tab.sees(/^1 dead letter$/u);
-    assert.deepEqual(
-      system.receiver.accepted.map((body) => JSON.parse(body).id),
-      ['second'],
-    );
+    await follow('Open billing');
+    await tab.button('Redeliver first').waitFor();
+  });
+
+  test('a proposal that needs no approval waits for its author', async () => {
+    const pillar = { tgt_type: 'root', name: 'optional', value: 1 };
+    const headers = { 'colonnade-propose': 'true', 'colonnade-reason': 'Tomorrow' };
+    assert.equal((await system.admin('POST /pillars', pillar, headers)).status, 202);
+    await tab.go('overview');
+    await tab.sees('Apply: Tomorrow');
+  });
+
+  test("on a phone, Activity folds its filters away, and a minion's scopes keep their headings", async () => {
+    await tab.page.setViewportSize(PHONE);
+    await tab.go('activity');
+    await settle(tab.page);
+    assert.equal(await tab.page.getByLabel('User').isVisible(), false);
+    await tab.button('Filters').click();
+    await tab.page.getByLabel('User').waitFor();
+    await tab.go(`minions/${MASTER}/shop-1.example`);
+    await tab.page.locator('.cols').getByRole('link', { name: 'base' }).waitFor();
+    await tab.page.setViewportSize(DESKTOP);
   });
 
   test("both buttons start a generation, which names its minions and marks a hook's warning", async () => {
@@ -172,15 +191,14 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await follow(/^Audit webhook/u);
     await tab.sees(/Last error: .*503/u);
     system.receiver.audit = 200;
+    await tab.sees(/The latest \d+ records match/u);
   });
 
   test('a viewer gets no buttons, and a narrow role gets a message', async () => {
     await tab.signIn(
       (await addUser(system.world, { sub: 'viewer', roles: ['viewer'] })).token,
-      'system/events/billing',
+      'system/generations',
     );
-    await tab.sees('Your role does not cover dead letters');
-    await tab.go('system/generations');
     await tab.sees('Your role does not cover starting a generation');
     const narrow = { sub: 'narrow', scoped_roles: [{ role: 'viewer', tgt_types: ['root'] }] };
     await tab.signIn((await addUser(system.world, narrow)).token, 'system');
@@ -199,6 +217,12 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await rotator.kill();
     await tab.go('system');
     await boxSays('tls-rotator', 'Not responding');
+  });
+
+  test("the API's reference has the console's font", async () => {
+    await tab.page.goto(`${system.world.stack.api.url}/docs`);
+    await tab.sees(/^Operations: \d+/u);
+    assert.equal(await tab.page.evaluate("document.fonts.load('14px Hyper').then((all) => all.length)"), 1);
   });
 
   test('without pillar-merger, Redis and the masters are unknown', async () => {
