@@ -67,6 +67,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'read a message of SHARED_FILES',
       ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
       'read events directly',
+      'read refused events',
       `empty ${SERVICE_EVENTS_STREAM}`,
     ],
   },

@@ -45,6 +45,7 @@ const NOUNS = new Map(
     auditevents: 'audit records',
     'dead-letters': 'dead letters',
     diff: 'differences',
+    enrolments: 'enrollments',
     explain: 'pillars',
     ingresstlses: 'IngressTLS',
     review: 'the review setting',

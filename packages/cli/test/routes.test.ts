@@ -4,6 +4,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { OPERATIONS, WORKLOAD_PERMISSIONS } from '@colonnade/contracts';
 
+/** The console's counterparts of `events list`, `events dead` and `service get`. */
+const FOR_CONSOLE = ['GET /services/:id/events', 'GET /services/:id/refusals', 'GET /services/:id/enrolments'];
+
 // The types ensure that a command calls an operation that exists. This test covers the other direction.
 test('every user-facing operation is called by a command', () => {
   const sources = globSync(path.join(import.meta.dirname, '../src/**/*.ts'))
@@ -15,5 +18,5 @@ test('every user-facing operation is called by a command', () => {
     .map(({ name }) => name)
     // `Answer<'GET /x'>` is a type, not a call.
     .filter((name) => !new RegExp(`(?<!<)'${name}'`, 'u').test(sources));
-  assert.deepEqual(uncalled, []);
+  assert.deepEqual(uncalled, FOR_CONSOLE);
 });

@@ -60,6 +60,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'DELETE /tasks/:task_id': ['editor', 'admin'],
   'POST /tasks/:task_id/token': ['secret-reader', 'admin'],
   'GET /services/:id/dead-letters': ['admin'],
+  'GET /services/:id/events': ['admin'],
+  'GET /services/:id/refusals': ['admin'],
   'GET /events': ['admin'],
   // Only workloads may call these, with their own identities.
   'POST /events': [],

@@ -8,6 +8,10 @@ import {
   EVENTS_DEAD_STREAM,
   LIMITS,
   OPERATIONS,
+  encode,
+  eventsDeadSubject,
+  HEADER_HOOKS_SUCCEEDED,
+  zDeadLetter,
   SERVICE_EVENTS_STREAM,
   serviceEventSubject,
   serviceHooksConsumer,
@@ -19,6 +23,7 @@ import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { listRefusals } from '../src/service-events/refusals.ts';
 import { createRoom } from '../src/service-events/room.ts';
 import {
   type ApiWorld,
@@ -393,6 +398,61 @@ describe('outside services', () => {
     );
     const all = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
     for (const secret of [CANARY, token]) assert.ok(!all.includes(secret));
+  });
+
+  const listed = async (url: string) =>
+    plain(await world.admin.call('GET', url)) as {
+      items: { event: { id: string }; reason?: string }[];
+      next_cursor?: string | null;
+    };
+
+  test("a service's events are listed newest first, past those of others and beyond the size of one read", async () => {
+    await register('bursts', [{ type: 'tick' }]);
+    const [own, other] = [await identity('bursts'), await identity('mill')];
+    const ids = Array.from({ length: 45 }, (_, n) => `own-${n}`);
+    for (const [n, id] of ids.entries()) {
+      await publish(own.token, { id, type: 'tick', data: 'x'.repeat(n < 20 ? 60_000 : 1) });
+      if (n < 42) continue;
+      for (let k = 0; k < 25; k++) await publish(other.token, { id: `${n}-${k}`, type: 'flour' });
+    }
+    const find = async (search: string, cursor = ''): Promise<string[]> => {
+      const { items, next_cursor: next } = await listed(`/services/bursts/events?search=${search}${cursor}`);
+      return [...items.map(({ event }) => event.id), ...(next ? await find(search, `&cursor=${next}`) : [])];
+    };
+    assert.deepEqual(await find(''), ids.toReversed());
+    assert.deepEqual(await find('OWN-1'), ids.filter((id) => id.startsWith('own-1')).toReversed());
+    assert.deepEqual(await find('xxx'), []);
+  });
+
+  test('once a schema marks a secret, neither stored nor refused events show their data', async () => {
+    await register('late', [{ type: 'paid' }]);
+    const { token } = await identity('late');
+    for (const type of ['paid', 'padi']) await publish(token, { id: type, type, data: { pin: CANARY } });
+    const shown = () =>
+      Promise.all(
+        ['events', 'refusals'].map(async (list) => JSON.stringify(await listed(`/services/late/${list}`)).includes(CANARY)),
+      );
+    assert.deepEqual(await shown(), [true, true]);
+    const types = [{ type: 'paid', schema: { properties: { pin: { writeOnly: true } } } }];
+    await sendPlain(world.admin, 'PUT', '/services/late', { types }, { 'if-match': '*' });
+    assert.deepEqual(await shown(), [false, false]);
+  });
+
+  test('a failed hook is listed with the refusals until it succeeds, even if its event is cut short', async () => {
+    await register('hooked', []);
+    const runner = await world.bus.as('hook-runner');
+    const payload = encode(zDeadLetter, { reason: 'hook_failed', detail: '', seq: 7, subject: '', payload_b64: btoa('{"id') });
+    const reasonsAfter = async (msgId: string, headers = {}) => {
+      await runner.publishDurable({ subject: eventsDeadSubject('hooked'), msgId, headers, payload }, startCall(30_000));
+      return (await listed('/services/hooked/refusals')).items.map(({ reason }) => reason);
+    };
+    assert.deepEqual(await reasonsAfter('failed'), ['hook_failed']);
+    assert.deepEqual(await reasonsAfter('retried', { [HEADER_HOOKS_SUCCEEDED]: 'true' }), []);
+  });
+
+  test('without permission to read refusals, the error says how to get it', async () => {
+    const service = { id: 'shop', types: [], enrolmentIds: [], tick: 1 };
+    await assert.rejects(listRefusals(await world.bus.as('hook-runner'), service), { code: 'conflict' });
   });
 
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {

@@ -189,7 +189,7 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     // Events from outside services, and dead letters for those that are rejected.
     ...[SERVICE_EVENTS_SUBJECTS, EVENTS_DEAD_SUBJECTS],
     // pillar-api reads events in order to list them and to copy them into subscribers' inboxes.
-    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(readEntries),
+    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM, EVENTS_DEAD_STREAM].map(readEntries),
     // To free up space, pillar-api purges the service events that every reader has handled.
     `$JS.API.STREAM.PURGE.${SERVICE_EVENTS_STREAM}`,
     // Only pillar-api writes task states. It also reads them, to correct entries left by an earlier process.

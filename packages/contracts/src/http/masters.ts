@@ -43,7 +43,7 @@ export const zMasterView = z.strictObject({
 export const zMasterPage = pageOf(zMasterView);
 
 /** One of a master's token IDs. An `enrollment` becomes an `identity`, which doesn't expire, once a host has used it. */
-const zCredential = z.strictObject({
+export const zCredential = z.strictObject({
   id: z.string(),
   /** Null until its next use if it is from an earlier release, or the estate was restored. */
   kind: z.enum(['token', 'enrollment', 'identity']).nullable(),

@@ -41,6 +41,13 @@ const zHealthReport = z.strictObject({
   problems: z.array(zHealthProblem),
   warnings: zWarnings,
   /**
+   * The check and subject behind each problem and warning. `text` is the problem's title, or the warning. Absent if
+   * there are none, and up to 0.5.0.
+   */
+  findings: z
+    .array(z.strictObject({ text: z.string(), check: z.string(), about: z.string(), part: z.string().optional() }))
+    .optional(),
+  /**
    * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
    * and up to 0.4.0.
    */

@@ -35,7 +35,7 @@ const zSubscriptionState = zSubscription.extend({
 
 /** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
 const zEvent = secretField(zValue);
-const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
+export const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
 /** `reason` says why the last attempt failed. Dead letters from earlier releases have neither field. */
 const zDeadEvent = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
 const zReceipt = z

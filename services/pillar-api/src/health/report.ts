@@ -21,10 +21,14 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
     return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
+  const reported = visible.flatMap(({ problem, warning, check, about, part }) =>
+    [problem?.title, warning].flatMap((text) => (text ? { text, check, about, ...(part && { part }) } : [])),
+  );
   return {
     at: viewTime(Date.now()),
     problems: listProblems(visible),
     ...(warnings.length > 0 && { warnings }),
+    ...(reported.length > 0 && { findings: reported }),
     ...(fleet && { minions: fleet.counts }),
     parts: describeParts({ ...examination, findings: visible }),
     ...(tls && { rotations: tls.items }),

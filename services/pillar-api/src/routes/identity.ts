@@ -10,6 +10,7 @@ import {
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
+import { summarise } from '../estate/reasons.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { noteAcceptedKey } from '../http/key-rates.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -48,6 +49,8 @@ export function identityRoutes({ estate, kms, rates, events }: Parts): readonly 
       const [token, sid = ''] = requireCredential(principal, ENROLMENT_TOKEN, 'a one-time token');
       const issued = await kms.enrol({ token, secret }, call).catch(refuseCredential);
       noteUse(issued.workload, sid);
+      if (issued.workload.kind === 'service') summarise(`service ${issued.workload.service}`);
+      if (issued.workload.kind === 'master') summarise(`master ${issued.workload.master}`);
       return {
         body: { ...viewIssued(issued), workload: issued.workload, key: secret && hostKey(sid, secret) },
       };

@@ -182,7 +182,7 @@ export async function requireMaster(estate: Estate, id: string): Promise<MasterR
   return master;
 }
 
-function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) {
+export function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) {
   return {
     id,
     kind: kind ?? null,

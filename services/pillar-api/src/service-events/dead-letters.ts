@@ -74,7 +74,7 @@ function fieldsOf(body: Value): Readonly<Record<string, Value>> {
 }
 
 /** Keeps only the envelope's string fields, because the data may hold a secret under any name. */
-function withoutData(body: Value): Record<string, string> {
+export function withoutData(body: Value): Record<string, string> {
   const fields = fieldsOf(body);
   return Object.fromEntries(
     PLAIN.flatMap((name) => {
