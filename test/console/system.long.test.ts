@@ -115,8 +115,8 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
 
   test('a proposal that needs no approval waits for its author', async () => {
     const pillar = { tgt_type: 'root', name: 'optional', value: 1 };
-    const headers = { 'colonnade-propose': 'true', 'colonnade-reason': 'Tomorrow' };
-    assert.equal((await system.admin('POST /pillars', pillar, headers)).status, 202);
+    const headers = { 'colonnade-reason': 'Tomorrow' };
+    assert.equal((await system.admin('POST /pillars?propose=true', pillar, headers)).status, 202);
     await tab.go('overview');
     await tab.sees('Apply: Tomorrow');
   });

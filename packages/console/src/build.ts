@@ -20,7 +20,7 @@ export async function buildConsole(): Promise<Built> {
   const { outputFiles, metafile } = await esbuild
     .build({
       absWorkingDir: dir,
-      entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'style.css'],
+      entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'style.css', 'theme.css'],
       loader: { '.html': 'copy', '.svg': 'copy', '.woff2': 'file' },
       tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
       bundle: true,

@@ -133,6 +133,7 @@ const EXACT = new Set([
   'parameters',
   'properties',
   'schema',
+  'event',
 ]);
 
 /** Turns the API's own integers, such as clocks and counts, into numbers. */

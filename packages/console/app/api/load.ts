@@ -56,12 +56,18 @@ export function useLoad<T>(
   return { data: state.data, error: state.error, isStale, retry };
 }
 
-/** Like `useLoad`, but for a paged list. `more` loads the next page, and is undefined after the last one. */
+/**
+ * Like `useLoad`, but for a paged list. `more` loads the next page, and is undefined after the last one. It also stops
+ * the polling, which would drop the later pages.
+ */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
   question: readonly unknown[],
+  everyMs?: number,
 ): Loaded<T[]> & { more?: () => void } {
-  const first = useLoad((signal) => read(undefined, signal), question);
+  const [isPolled, setPolled] = useState(true);
+  useEffect(() => setPolled(true), question);
+  const first = useLoad((signal) => read(undefined, signal), question, isPolled ? everyMs : undefined);
   const [grown, setGrown] = useState<Page<T> & { from: unknown; error?: Error }>();
   const extending = useRef<unknown>(undefined);
   const later = grown?.from === first.data ? grown : undefined;
@@ -69,6 +75,7 @@ export function usePages<T>(
   const more = () => {
     if (!page?.next_cursor || first.isStale || extending.current === page) return;
     extending.current = page;
+    if (everyMs !== undefined) setPolled(false);
     read(page.next_cursor).then(
       (next) => setGrown({ ...next, items: [...page.items, ...next.items], from: first.data }),
       (error) => {

@@ -33,10 +33,11 @@ export async function readProposalTurns(
 ): Promise<{ proposal: ProposalView; turn: string | undefined }[]> {
   const waiting = await readWaiting(signal);
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
-  const turnOf = ({ author, state, approvals, protections: ids }: ProposalView) => {
+  const turnOf = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
     const held = protections.filter(({ id }) => ids.includes(id));
     const isApprover = held.some(({ approvers }) => approvers.some(isUser));
     if (state === 'overridden') return isApprover && !isUser(author) ? 'Acknowledge' : undefined;
+    if (ids.length === 0 && !for_git && isUser(author)) return 'Apply';
     const isApproved = approvals.length > 0 && held.every((one) => approvals.length >= one.approvals);
     if (isApproved && (isApprover || isUser(author))) return 'Apply';
     return isApprover && !isUser(author) && !approvals.some(({ by }) => isUser(by)) ? 'Approve' : undefined;

@@ -26,6 +26,8 @@ export function describeScope(pillarenv: string): { name: string; short: string;
       short: hostOf(env.minionId),
       link: linkTo(['minions', env.master, env.minionId]),
     };
+  if (env.kind === 'task')
+    return { name: pillarenv, short: pillarenv, link: linkTo(['system', 'tasks', env.taskId]) };
   return {
     name: pillarenv,
     short: pillarenv,

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { formatNumber } from '../lib/format.ts';
 
 type TableProps<T> = {
   title: string;
@@ -14,6 +15,23 @@ export function Sheet<T>({ empty = 'None.', ...table }: TableProps<T> & { empty?
     <section class="sheet">
       <h2>{table.title}</h2>
       {table.rows.length === 0 ? <p class="faint">{empty}</p> : <Table {...table} />}
+    </section>
+  );
+}
+
+type PanelProps = { title: string; count?: number; tools?: ComponentChildren; children: ComponentChildren };
+
+/** A card with a count and controls next to its title. */
+export function Panel({ title, count = 0, tools, children }: PanelProps) {
+  return (
+    <section class="sheet panel" aria-label={title}>
+      <header>
+        <h2>
+          {title} {count > 0 && <small>{formatNumber(count)}</small>}
+        </h2>
+        {tools}
+      </header>
+      {children}
     </section>
   );
 }

@@ -9,7 +9,7 @@ import { redeemCode, type SignInFiles } from './sign-in.ts';
 
 const HEADERS = {
   ...PAGE_HEADERS,
-  'content-security-policy': `${PAGE_HEADERS['content-security-policy']}; font-src 'self'; img-src 'self'; require-trusted-types-for 'script'; trusted-types 'none'`,
+  'content-security-policy': `${PAGE_HEADERS['content-security-policy']}; require-trusted-types-for 'script'; trusted-types 'none'`,
   'cache-control': 'no-cache',
   vary: 'accept-encoding',
 };

@@ -7,6 +7,7 @@ import { address, setQuery } from '../../lib/address.ts';
 import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { Button, Chip, News } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
+import { Tabs } from '../../parts/tabs.tsx';
 import { type EntryFilter, readEntries } from './entries.ts';
 import type { Entry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
@@ -35,32 +36,42 @@ export function Activity() {
   const filter = { show, user, name, cluster, since, until };
   const loaded = usePages((cursor, signal) => readEntries(filter, cursor, signal), Object.values(filter));
   const waiting = useWaiting(filter, loaded.isStale ? undefined : loaded.data);
+  const hasFilters = show !== 'hooks' && show !== 'generations';
+  const isFiltered = Boolean(user || name || cluster || since || until);
+  // Only a phone folds the filters away.
+  const [isUnfolded, setUnfolded] = useState(isFiltered);
+  useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isUnfolded]);
   const showNews = () => {
     refresh();
     document.querySelector('.feed')?.scrollTo(0, 0);
   };
   return (
-    <div class="page">
+    <div class={isUnfolded ? 'page activity' : 'page activity folded'}>
       <div class="title">
         <h1>Activity</h1>
-        <div class="tools">
+        {hasFilters && (
+          <button type="button" class="unfold" aria-expanded={isUnfolded} onClick={() => setUnfolded(!isUnfolded)}>
+            {isFiltered ? 'Filters on' : 'Filters'}
+          </button>
+        )}
+        <Tabs label="Kinds of activity" current={show}>
           <Chip label={mayEverywhere('audit:read') ? 'Notable' : 'Changes'} />
           {mayEverywhere('audit:read') &&
             Object.entries(AUDIT_VIEWS).map(([id, label]) => <Chip key={id} id={id} label={label} />)}
           <Chip id="deleted" label="Deleted pillars" />
           {seesEstate() && <Chip id="hooks" label="Hooks" />}
           {seesEstate() && <Chip id="generations" label="Generations" />}
-        </div>
+        </Tabs>
       </div>
       <div class="stream">
         <div class="feed">
-          {show !== 'hooks' && show !== 'generations' && <Filters {...filter} />}
+          {hasFilters && <Filters {...filter} />}
           <Await loaded={loaded} what="the activity">
             {(entries) => (
               <Days
                 entries={entries}
                 more={loaded.more}
-                isFiltered={Boolean(user || name || cluster || since || until)}
+                isFiltered={isFiltered}
               />
             )}
           </Await>

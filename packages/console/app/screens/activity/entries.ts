@@ -9,6 +9,7 @@ import { ifMissing, touches } from '../../api/safeguards.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount, formatExact } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
+import { linkToView } from '../system/views.ts';
 import type { Entry } from './entry.ts';
 import { groupGenerated } from './generated.ts';
 import { verbOfPillar } from './wording.ts';
@@ -196,6 +197,7 @@ function fromAudit(found: AuditEntry): Entry {
     cluster,
     ...describeAction(record),
     link: linkOf(resource, record),
+    ...(resource === 'identity' && describeEnrollment(record)),
     reason: notes?.reason,
     pid: resource === 'pillars' && kind === 'change' && outcome?.result !== 'proposed' ? uid : undefined,
     isMove:
@@ -210,8 +212,18 @@ function fromAudit(found: AuditEntry): Entry {
   };
 }
 
+/** The summary of an enrollment is `service NAME` or `master NAME`. Older records and refusals have none. */
+function describeEnrollment({ resource, notes }: AuditEntry): Partial<Entry> {
+  const [kind, name] = notes?.summary.split(' ') ?? [];
+  if (resource !== 'identity/enrol' || name === undefined) return {};
+  const link = kind === 'service' ? linkToView('events', name) : linkToView('masters');
+  return { deed: `enrolled for ${kind}`, object: name, rest: '', link };
+}
+
 function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
   if (resource === 'pillars' && uid) return linkTo([resource, uid]);
+  if (resource === 'tasks' && name) return linkToView('tasks', name);
+  if (resource === 'services' && name) return linkToView('events', name);
   if (resource === 'minions' && name && namespace) return linkTo([resource, namespace, name]);
   return (resource === 'collections' || resource === 'proposals') && name
     ? linkTo([resource, name])

@@ -1,3 +1,4 @@
+import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
@@ -50,7 +51,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         ) : (
           <span class="mono">{showName(object)}</span>
         )}
-        {where && <span class="faint">{where}</span>}
+        {where && <Where text={where} pillarenv={version?.pillarenv} />}
         {rest}
         {emergency !== undefined && <InEmergency proposal={emergency} />}
         {proposal && proposal !== link && (
@@ -90,6 +91,19 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         </dl>
       )}
     </li>
+  );
+}
+
+/** A task's ID tells people little, so it becomes a link to the task. */
+function Where({ text, pillarenv = '' }: { text: string; pillarenv?: string }) {
+  if (text !== ` in ${pillarenv}` || parseEnv(pillarenv).kind !== 'task') return <span class="faint">{text}</span>;
+  return (
+    <span class="faint">
+      {' in '}
+      <a href={describeScope(pillarenv).link} title={pillarenv}>
+        a task
+      </a>
+    </span>
   );
 }
 

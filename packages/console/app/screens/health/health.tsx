@@ -6,6 +6,7 @@ import { Await } from '../../parts/states.tsx';
 import { listUnfinished } from '../system/rotation-state.ts';
 import { linkToView } from '../system/views.ts';
 import { Figures } from './figures.tsx';
+import { listFindings } from './findings.ts';
 import { Problems } from './problems.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -31,15 +32,7 @@ function Report({ report }: { report: HealthReport }) {
   return (
     <>
       <Figures report={report} />
-      <Problems problems={report.problems} linksBy={report.parts}>
-        {report.warnings?.map((warning) => (
-          <li key={warning} class="soon">
-            <Icon name="soon" />
-            <div>
-              <p>{warning}</p>
-            </div>
-          </li>
-        ))}
+      <Problems findings={listFindings(report)}>
         {listUnfinished(report.rotations).map(({ name }) => (
           <li key={name} class="busy">
             <Icon name="run" />

@@ -1,68 +1,74 @@
-import type { HealthProblem, Part } from '@colonnade/contracts';
+import type { HealthProblem } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { useAction } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
-import { linkTo } from '../../lib/address.ts';
+import { address, linkTo } from '../../lib/address.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { startGeneration } from '../system/generations.tsx';
-import { PARTS } from '../system/parts.ts';
-import { linkToView, VIEWS } from '../system/views.ts';
+import { type Finding, type Remedy, remedyIn } from './findings.ts';
+import { linkToView } from '../system/views.ts';
 import { RunHooks } from './run-hooks.tsx';
 
 type ProblemsProps = {
-  problems: readonly HealthProblem[];
-  /** If this is set, each problem links to the view of its part. */
-  linksBy?: readonly Part[];
+  findings: readonly Finding[];
   /** More items for the same list. */
   children?: ComponentChildren;
 };
 
-export function Problems({ problems, linksBy, children }: ProblemsProps) {
+/** These replace advice that names a command for something that the console can do. */
+const DETAILS = new Map([
+  ['dead_letters', 'Every attempt to deliver these events failed. Redeliver or discard them.'],
+  ['emergency', 'It was saved without approval, so someone else has to review it.'],
+]);
+
+export function Problems({ findings, children }: ProblemsProps) {
   return (
     <ul class="needs">
-      {problems.map((problem) => (
-        <ProblemItem
-          key={`${problem.title} ${problem.run?.event}`}
-          {...problem}
-          part={linksBy?.find((one) => one.problems.includes(problem.title))}
-        />
-      ))}
+      {findings.map(({ text, problem, remedy }) =>
+        problem ? (
+          <ProblemItem key={`${text} ${problem.run?.event}`} {...problem} remedy={remedy} />
+        ) : (
+          <li key={text} class="soon">
+            <Icon name="soon" />
+            <div>
+              <p>{text}</p>
+            </div>
+            <RemedyLink remedy={remedy} />
+          </li>
+        ),
+      )}
       {children}
     </ul>
   );
 }
 
-function ProblemItem({
-  kind,
-  urgency,
-  title,
-  detail,
-  run,
-  unknown,
-  proposal,
-  part,
-}: HealthProblem & { part?: Part }) {
+/** Links to a finding's page, unless that is already open. A finding without one leads to Health or the diagram. */
+export function RemedyLink({ remedy }: { remedy: Remedy | undefined }) {
+  const here = linkTo(address.value.path);
+  const { label, link } = remedy ?? remedyIn(here === linkToView('health') ? 'diagram' : 'health');
+  if (link === here) return null;
+  return (
+    <a class="remedy" href={link}>
+      {label}
+      <Icon name="next" />
+    </a>
+  );
+}
+
+function ProblemItem({ kind, check = '', urgency, title, detail, run, unknown, remedy }: HealthProblem & { remedy?: Remedy }) {
   const [isAsking, setAsking] = useState(false);
   const action = useAction();
   const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');
-  const view = part && PARTS[part.name].view;
   return (
     <li class={urgency}>
       <Icon name={urgency === 'now' ? 'failed' : 'soon'} />
       <div>
         <h2>{title}</h2>
-        <p>
-          {proposal === undefined ? (
-            detail
-          ) : (
-            <a href={linkTo(['proposals', proposal])}>Review and acknowledge it</a>
-          )}
-        </p>
+        <p>{DETAILS.get(check) ?? detail}</p>
         {unknown && <p>Until then, these checks are unknown: {unknown.join(', ')}.</p>}
-        {view && <a href={linkToView(view)}>{VIEWS[view].title}</a>}
       </div>
       {isOfGeneration && mayEverywhere('pillar:write') && (
         <Button onClick={() => action.run(() => startGeneration(true))}>Generate all policies again</Button>
@@ -70,6 +76,7 @@ function ProblemItem({
       {!isOfGeneration && run && mayEverywhere('hook:run') && (
         <Button onClick={() => setAsking(true)}>Run the hooks again</Button>
       )}
+      <RemedyLink remedy={remedy} />
       {isAsking && run && <RunHooks key={run.subject} {...run} onClose={() => setAsking(false)} />}
       <ActionError error={action.error} />
     </li>

@@ -12,6 +12,7 @@ import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
 import { readEntries } from '../activity/entries.ts';
 import type { Entry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
+import { listFindings } from '../health/findings.ts';
 import { Card, ROWS_SHOWN } from './card.tsx';
 import { FirstStep } from './first-step.tsx';
 
@@ -25,7 +26,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const turns = useLoad(readTurns, [], EVERY_MS);
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
-  const problems = seesEstate() ? { ...health, data: health.data?.problems } : undefined;
+  const problems = seesEstate() ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) } : undefined;
   const ends = useExpirations(health);
   const others = turns.data?.others ?? 0;
   const own = ownCollections();
@@ -56,10 +57,10 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
             </li>
           )}
         </Card>
-        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty={describeCalm(health.data)}>
-          {({ title, urgency }) => (
+        <Card title="Health" link={linkTo(['health'])} loaded={problems} empty={describeCalm(health.data)}>
+          {({ text, problem, remedy }) => (
             <li>
-              <a href={linkTo(['health'])}>{title}</a> <small class="urgent">{urgency}</small>
+              <a href={remedy?.link ?? linkTo(['health'])}>{text}</a> <small class="urgent">{problem?.urgency}</small>
             </li>
           )}
         </Card>
@@ -100,7 +101,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
 
 /** The absence of problems proves little until a minion has been served. */
 function describeCalm(report: HealthReport | undefined): string {
-  if (report?.minions?.last_served_at) return 'Everything is working.';
+  const warnings = report?.warnings ? `, with ${formatCount(report.warnings.length, 'warning')}` : '';
+  if (report?.minions?.last_served_at) return `Everything is working${warnings}.`;
   return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
 }
 

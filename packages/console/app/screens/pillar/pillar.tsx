@@ -153,7 +153,7 @@ function kindOf(version: Version): string {
 }
 
 /** Links to the possible targets of a reference. Without a specific minion, that could be any pillar with this name. */
-function Targets({ name, path }: { name: string; path: string }) {
+export function Targets({ name, path }: { name: string; path: string }) {
   const { data } = useLoad(
     (signal) => call('POST /pillars/search', { body: { name, limit: 5n }, signal }),
     [name],

@@ -1,82 +1,112 @@
-import { showName } from '@colonnade/value/json';
-import { call, type Item } from '../../api/client.ts';
+import { useState } from 'preact/hooks';
+import { call, type Item, withReason } from '../../api/client.ts';
 import { refresh, useAction, usePages } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
-import { formatCount } from '../../lib/format.ts';
+import { formatAgo, formatCount, formatExact } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
+import { Confirm } from '../../parts/confirm.tsx';
 import { Button, Time } from '../../parts/controls.tsx';
-import { Table } from '../../parts/sheet.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { Panel, Table } from '../../parts/sheet.tsx';
 import { ActionError, Await } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { attributeOf, EventDialog, EventName } from './event.tsx';
 
 type Letter = Item<'GET /services/:id/dead-letters'>;
+type Choice = Letter | 'all';
 type Props = { service: string; count: number };
 
-/** The events that a subscriber never acknowledged. Their data is not shown, because it could contain anything. */
+const PAGE = '20';
+
+/** The events that a subscriber never acknowledged. */
 export function DeadLetters({ service, count }: Props) {
+  if (count > 0 && mayEverywhere('service:write')) return <Letters service={service} count={count} />;
   return (
-    <section class="sheet" aria-label="Dead letters">
-      <h2>{count === 0 ? 'No dead letters' : formatCount(count, 'dead letter')}</h2>
-      {count === 0 && (
-        <p class="faint">An event becomes a dead letter when every attempt to deliver it has failed.</p>
-      )}
-      {count > 0 &&
-        (mayEverywhere('service:write') ? (
-          <Letters service={service} count={count} />
-        ) : (
-          <p class="faint">Your role does not cover dead letters. An admin can list and redeliver them.</p>
-        ))}
-    </section>
+    <Panel title="Dead letters" count={count}>
+      <p class="faint">
+        {count === 0
+          ? 'None. An event becomes a dead letter when every attempt to deliver it has failed.'
+          : 'Your role does not cover dead letters. An admin can read, redeliver and discard them.'}
+      </p>
+    </Panel>
   );
 }
 
 function Letters({ service: id, count }: Props) {
   const letters = usePages(
-    (cursor, signal) => call('GET /services/:id/dead-letters', { params: { id }, query: { cursor }, signal }),
+    (cursor, signal) => call('GET /services/:id/dead-letters', { params: { id }, query: { cursor, limit: PAGE }, signal }),
     [id, count],
   );
   const action = useAction();
-  const redeliver = async (letter: Letter) => {
-    const body = { number: BigInt(letter.number) };
-    const queued = await call('POST /services/:id/dead-letters/replay', { params: { id }, body });
-    announce(
-      queued.count > 0 ? `The event is back in the inbox of ${id}.` : 'That dead letter no longer exists.',
-    );
-    // The button is about to disappear with its row.
-    focusOn('main');
-    refresh();
+  const [{ shown, discarded }, setDialog] = useState<{ shown?: Letter; discarded?: Choice }>({});
+  const close = () => setDialog({});
+  const redeliver = (choice: Choice) => {
+    close();
+    action.run(() => settle('replay', id, choice));
   };
+  const buttons = (choice: Choice, name?: string) => (
+    <div class="row verdicts">
+      <Button label={name && `Redeliver ${name}`} onClick={() => redeliver(choice)}>
+        Redeliver{choice === 'all' && ' all'}
+      </Button>
+      <Button label={name && `Discard ${name}`} onClick={() => setDialog({ discarded: choice })}>
+        Discard{choice === 'all' && ' all'}…
+      </Button>
+    </div>
+  );
   return (
-    <Await loaded={letters} what="the dead letters">
-      {(rows) => (
-        <>
+    <Panel title="Dead letters" count={count} tools={count > 1 && buttons('all')}>
+      <p class="faint">Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.</p>
+      <ActionError error={action.error} />
+      <Await loaded={letters} what="the dead letters">
+        {(rows) => (
           <Table
             title="Dead letters"
             rows={rows}
             columns={{
-              Event: (one) => attributeOf(one, 'type'),
-              ID: (one) => <code>{attributeOf(one, 'id')}</code>,
-              Since: (one) => <Time at={one.stored_at} />,
+              Event: (one) => <EventName event={one.event} onOpen={() => setDialog({ shown: one })} />,
+              Reason: (one) => <span class="urgent">{one.reason}</span>,
               Attempts: (one) => one.attempts,
-              Reason: (one) => showName(one.reason ?? ''),
-              Action: (one) => (
-                <Button
-                  label={`Redeliver ${attributeOf(one, 'id')}`}
-                  onClick={() => action.run(() => redeliver(one))}
-                >
-                  Redeliver
-                </Button>
-              ),
+              Failed: (one) => <Time at={one.stored_at} format={formatAgo} />,
+              Actions: (one) => buttons(one, attributeOf(one.event, 'id')),
             }}
           />
-          <ActionError error={action.error} />
-          {letters.more && <Button onClick={letters.more}>Show more</Button>}
-        </>
+        )}
+      </Await>
+      {letters.more && <Button onClick={letters.more}>Show more</Button>}
+      {shown && (
+        <EventDialog
+          event={shown.event}
+          facts={{ Failed: formatExact(shown.stored_at), Reason: shown.reason }}
+          buttons={buttons(shown)}
+          onClose={close}
+        />
       )}
-    </Await>
+      {discarded && <Discard service={id} choice={discarded} onClose={close} />}
+    </Panel>
   );
 }
 
-function attributeOf({ event }: Letter, name: 'type' | 'id'): string {
-  return showName(String((event as Record<string, unknown> | null)?.[name] ?? ''));
+function Discard({ service, choice, onClose }: { service: string; choice: Choice; onClose: () => void }) {
+  const title = `Discard ${choice === 'all' ? 'all dead letters' : attributeOf(choice.event, 'id')}?`;
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Confirm title={title} action="Discard" onConfirm={(reason) => settle('discard', service, choice, reason).then(onClose)} onCancel={onClose}>
+        <p>
+          <b>{service}</b> will never receive {choice === 'all' ? 'these events' : 'this event'}. You can’t undo this.
+        </p>
+      </Confirm>
+    </Modal>
+  );
+}
+
+/** Reloads the list even after a failure, because someone else may have dealt with the letter. @throws ApiError */
+async function settle(how: 'replay' | 'discard', id: string, choice: Choice, reason = ''): Promise<void> {
+  const body = choice === 'all' ? {} : { number: BigInt(choice.number) };
+  const request = { params: { id }, body, headers: withReason(reason) };
+  const { count } = await call(`POST /services/:id/dead-letters/${how}`, request).finally(refresh);
+  const events = formatCount(count, 'event');
+  announce(how === 'replay' ? `Put ${events} back in the inbox of ${id}.` : `Discarded ${events}.`);
+  // The button is about to disappear with its row.
+  focusOn('main');
 }

@@ -1,9 +1,13 @@
 import type { HealthReport } from '@colonnade/contracts';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { State } from './state.tsx';
 import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { Sheet } from '../../parts/sheet.tsx';
 
+const RECORDS_CHECKED = '200';
 const BACKENDS: Record<string, string> = {
   file: 'Audit log',
   copy: 'Copy of the audit log',
@@ -41,6 +45,34 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
           )}
         </p>
       </section>
+      <Chain />
     </div>
+  );
+}
+
+/** A search checks every line that it reads. Checking the whole log takes too long for a request. */
+function Chain() {
+  const mayRead = mayEverywhere('audit:read');
+  const { data, error, isStale } = useLoad(
+    (signal) => (mayRead ? call('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
+    [],
+  );
+  const [broken, intact] = [data?.unverified ?? 0, data?.items.length ?? 0];
+  const matches = broken === 0 && intact > 0;
+  return (
+    <section class="sheet spaced" aria-label="Hash chain" aria-busy={isStale}>
+      <h2>
+        Hash chain {broken > 0 && <State tone="failing" text="Broken" />}
+        {matches && <State tone="working" text="Latest records verified" />}
+        {!isStale && broken + intact === 0 && <State tone="unknown" />}
+      </h2>
+      {broken > 0 && <p class="urgent">{formatCount(broken, 'recent line')} failed the check.</p>}
+      {matches && <p>The latest {intact === 1 ? 'record matches' : `${intact} records match`} the chain.</p>}
+      {error && <p>Could not check it: {error.message}.</p>}
+      {!mayRead && <p class="faint">Only admins and auditors can check it.</p>}
+      <p class="faint">
+        To check the whole log, run <code>colonnade audit verify</code>.
+      </p>
+    </section>
   );
 }

@@ -1,36 +1,38 @@
 import type { ComponentChildren } from 'preact';
 import { formatClock } from '../../lib/format.ts';
+import { Tabs } from '../../parts/tabs.tsx';
 import { linkToView, VIEWS, type ViewId } from './views.ts';
 
 type FrameProps = {
   view: ViewId;
   title?: string;
-  checkedAt: string | undefined;
+  /** The name of a task or a service, which follows a link back to its list. */
+  item?: string;
+  checkedAt?: string;
   children: ComponentChildren;
 };
 
 /** The title and the tabs that the views of the System screen share. */
-export function SystemFrame({ view, title = VIEWS[view].title, checkedAt, children }: FrameProps) {
+export function SystemFrame({ view, title = VIEWS[view].title, item, checkedAt, children }: FrameProps) {
   return (
     <div class="page flowing">
       <div class="title">
-        <h1>{title}</h1>
-        {checkedAt && <p class="facts">checked at {formatClock(checkedAt)}</p>}
-        <nav class="tools views" aria-label="System views">
-          {Object.entries(VIEWS).map(
-            ([id, one]) =>
-              'tab' in one && (
-                <a
-                  key={id}
-                  class="chip"
-                  href={linkToView(id as ViewId)}
-                  aria-current={id === view ? 'page' : undefined}
-                >
-                  {one.tab}
-                </a>
-              ),
+        <h1>
+          {item && (
+            <small>
+              <a href={linkToView(view)}>{VIEWS[view].tab}</a> /{' '}
+            </small>
           )}
-        </nav>
+          {item ?? title}
+        </h1>
+        {checkedAt && <p class="facts">checked at {formatClock(checkedAt)}</p>}
+        <Tabs label="System views" current={view}>
+          {Object.entries(VIEWS).map(([id, { tab }]) => (
+            <a key={id} class="chip" href={linkToView(id as ViewId)} aria-current={id === view ? 'page' : undefined}>
+              {tab}
+            </a>
+          ))}
+        </Tabs>
       </div>
       {children}
     </div>

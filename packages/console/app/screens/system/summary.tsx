@@ -1,16 +1,17 @@
 import type { HealthReport, Part, PartName } from '@colonnade/contracts';
 import { formatAgo, formatCount } from '../../lib/format.ts';
 import { Icon } from '../../parts/icon.tsx';
-import { Problems } from '../health/problems.tsx';
+import { listFindings, remedyIn } from '../health/findings.ts';
+import { Problems, RemedyLink } from '../health/problems.tsx';
 import { findPart, PARTS } from './parts.ts';
 import { PartState } from './state.tsx';
-import type { ViewId } from './views.ts';
+import { linkToView, type ViewId } from './views.ts';
 
 /** The states and problems of the parts whose boxes lead to this view. */
 export function Summary({ report, view }: { report: HealthReport; view: ViewId }) {
   const names = (Object.keys(PARTS) as PartName[]).filter((name) => PARTS[name].view === view);
   const parts = names.map((name) => findPart(report, name));
-  const titles = parts.flatMap(({ problems }) => problems);
+  const findings = listFindings(report).filter((one) => one.view === view || one.remedy?.link === linkToView(view));
   return (
     <>
       <div class="sheets">
@@ -18,7 +19,7 @@ export function Summary({ report, view }: { report: HealthReport; view: ViewId }
           <PartCard key={part.name} part={part} report={report} />
         ))}
       </div>
-      <Problems problems={report.problems.filter(({ title }) => titles.includes(title))} />
+      <Problems findings={findings} />
     </>
   );
 }
@@ -34,6 +35,7 @@ export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport
           <h2>{PARTS[name].title} needs attention</h2>
           <p>{note}</p>
         </div>
+        <RemedyLink remedy={remedyIn(PARTS[name].view)} />
       </li>
     ));
 }

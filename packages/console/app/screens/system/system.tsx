@@ -3,22 +3,27 @@ import type { ComponentChildren } from 'preact';
 import type { Loaded } from '../../api/load.ts';
 import { Await } from '../../parts/states.tsx';
 import { describeHealth, Health } from '../health/health.tsx';
+import { listFindings } from '../health/findings.ts';
 import { Problems } from '../health/problems.tsx';
 import { AuditBackends } from './audit.tsx';
 import { Certificates } from './certificates.tsx';
 import { Diagram } from './diagram.tsx';
 import { SystemFrame } from './frame.tsx';
 import { Generations } from './generations.tsx';
-import { ServiceDetail, Services } from './services.tsx';
+import { ServiceDetail } from '../services/service.tsx';
+import { Services } from '../services/services.tsx';
 import { Keys, Masters, Store, Streams } from './sheets.tsx';
 import { EarlyWarnings, Summary } from './summary.tsx';
-import { TaskDetail, Tasks } from './tasks.tsx';
+import { TaskDetail } from './task.tsx';
+import { Tasks } from './tasks.tsx';
 import type { ViewId } from './views.ts';
 
 type SystemProps = { view: ViewId; item: string | undefined; health: Loaded<HealthReport> };
 
 /** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
 export function System({ view, item, health }: SystemProps) {
+  if (view === 'tasks' && item) return <TaskDetail key={item} id={item} />;
+  if (view === 'events' && item) return <ServiceDetail key={item} id={item} report={health.data} />;
   if (view === 'health') {
     return (
       <SystemFrame view={view} title={describeHealth(health.data)} checkedAt={health.data?.at}>
@@ -28,8 +33,8 @@ export function System({ view, item, health }: SystemProps) {
   }
   if (view === 'tasks') {
     return (
-      <SystemFrame view={view} checkedAt={undefined}>
-        {item ? <TaskDetail key={item} id={item} /> : <Tasks />}
+      <SystemFrame view={view}>
+        <Tasks />
       </SystemFrame>
     );
   }
@@ -38,8 +43,8 @@ export function System({ view, item, health }: SystemProps) {
       <Await loaded={health} what="the state of the system">
         {(report) => (
           <>
-            {view !== 'diagram' && item === undefined && <Summary report={report} view={view} />}
-            {contentOf(view, report, item)}
+            {view !== 'diagram' && <Summary report={report} view={view} />}
+            {contentOf(view, report)}
           </>
         )}
       </Await>
@@ -50,20 +55,19 @@ export function System({ view, item, health }: SystemProps) {
 function contentOf(
   view: Exclude<ViewId, 'health' | 'tasks'>,
   report: HealthReport,
-  item?: string,
 ): ComponentChildren {
   switch (view) {
     case 'diagram':
       return (
         <>
           <Diagram report={report} />
-          <Problems problems={report.problems} linksBy={report.parts}>
+          <Problems findings={listFindings(report).filter(({ problem }) => problem)}>
             <EarlyWarnings report={report} />
           </Problems>
         </>
       );
     case 'events':
-      return item ? <ServiceDetail key={item} id={item} /> : <Services />;
+      return <Services />;
     case 'generations':
       return <Generations />;
     case 'audit':

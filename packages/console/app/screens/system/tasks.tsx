@@ -1,10 +1,9 @@
 import { showName } from '@colonnade/value/json';
 import { call, type Item } from '../../api/client.ts';
 import { PAGE_ROWS, useLoad } from '../../api/load.ts';
-import { address, linkTo } from '../../lib/address.ts';
-import { formatCount, formatExact } from '../../lib/format.ts';
+import { address } from '../../lib/address.ts';
+import { formatCount } from '../../lib/format.ts';
 import { Chip, Time } from '../../parts/controls.tsx';
-import { Details } from '../../parts/modal.tsx';
 import { Sheet } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
 import { State } from './state.tsx';
@@ -13,7 +12,7 @@ import { linkToView } from './views.ts';
 
 type Task = Item<'GET /tasks'>;
 
-const EVERY_MS = 15_000;
+export const EVERY_MS = 15_000;
 const STATES: Record<Task['state'], Status> = {
   created: { tone: 'idle', text: 'Created' },
   running: { tone: 'busy', text: 'Running' },
@@ -58,6 +57,7 @@ export function Tasks() {
               empty={state ? 'No task is in this state.' : none}
               columns={{
                 Template: (one) => <a href={linkToView('tasks', one.id)}>{showName(one.tpl_id)}</a>,
+                ID: (one) => <code>{one.id}</code>,
                 State: (one) => <TaskState {...one} />,
                 For: describeTargets,
                 'Created by': (one) => showName(one.created_by),
@@ -72,64 +72,8 @@ export function Tasks() {
   );
 }
 
-/** One task, with its minions and the names of its pillars. */
-export function TaskDetail({ id }: { id: string }) {
-  const loaded = useLoad(
-    (signal) => call('GET /tasks/:task_id', { params: { task_id: id }, signal }),
-    [id],
-    EVERY_MS,
-  );
-  return (
-    <Await loaded={loaded} what="this task">
-      {(task) => (
-        <div class="sheets">
-          <section class="sheet">
-            <h2>
-              {showName(task.tpl_id)} <TaskState {...task} />
-            </h2>
-            <Details
-              rows={{
-                ID: task.id,
-                Pillarenv: task.live
-                  ? `auto,${task.pillarenv}`
-                  : 'none, because its pillars are no longer served',
-                Created: `${formatExact(task.created_at)} by ${task.created_by}`,
-                Expires: task.expires_at ? formatExact(task.expires_at) : undefined,
-                Ended: task.ended_at ? formatExact(task.ended_at) : undefined,
-              }}
-            />
-          </section>
-          <Sheet
-            title="Pillars"
-            rows={task.pillars}
-            columns={{
-              Name: (one) => <a href={linkTo(['pillars', one.pid])}>{showName(one.name)}</a>,
-              Kind: (one) => (one.is_secret ? 'secret' : 'plain'),
-            }}
-          />
-          <Sheet
-            title="For"
-            rows={[
-              ...task.collections.map((name) => ({ name, kind: 'collection', path: ['collections', name] })),
-              ...task.minions.map(({ master, minion_id: name }) => ({
-                name,
-                kind: `minion on ${master}`,
-                path: ['minions', master, name],
-              })),
-            ]}
-            columns={{
-              Name: (one) => <a href={linkTo(one.path)}>{showName(one.name)}</a>,
-              Kind: (one) => one.kind,
-            }}
-          />
-        </div>
-      )}
-    </Await>
-  );
-}
-
 /** A task that has expired keeps its last state, although its pillars are no longer served. */
-function TaskState({ state, live, ended_at }: Task) {
+export function TaskState({ state, live, ended_at }: Task) {
   return !live && ended_at === null ? <State tone="absent" text="Expired" /> : <State {...STATES[state]} />;
 }
 

@@ -1,6 +1,6 @@
 import { linkTo } from '../../lib/address.ts';
 
-/** The views of the System screen. Those without a `tab` are reached from the diagram. */
+/** The views of the System screen. */
 export const VIEWS = {
   diagram: { title: 'System', tab: 'Diagram' },
   health: { title: 'Health', tab: 'Health' },
@@ -9,10 +9,10 @@ export const VIEWS = {
   generations: { title: 'Generations and hooks', tab: 'Generations' },
   audit: { title: 'Audit backends', tab: 'Audit' },
   certificates: { title: 'Certificate rotations', tab: 'TLS' },
-  masters: { title: 'Salt masters' },
-  keys: { title: 'Keys' },
-  api: { title: 'The API and the store' },
-  nats: { title: 'NATS' },
+  masters: { title: 'Salt masters', tab: 'Masters' },
+  keys: { title: 'Keys', tab: 'Keys' },
+  api: { title: 'The API and the store', tab: 'Store' },
+  nats: { title: 'NATS', tab: 'NATS' },
 } as const;
 export type ViewId = keyof typeof VIEWS;
 

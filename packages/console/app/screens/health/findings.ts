@@ -1,0 +1,61 @@
+import type { HealthProblem, HealthReport, PartName } from '@colonnade/contracts';
+import { may } from '../../api/client.ts';
+import { linkTo } from '../../lib/address.ts';
+import { PARTS } from '../system/parts.ts';
+import { linkToView, VIEWS, type ViewId } from '../system/views.ts';
+
+/** The page on which a finding can be fixed or looked into. */
+export type Remedy = { label: string; link: string };
+/** A problem or a warning. `view` shows the part that it concerns. */
+export type Finding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: Remedy };
+
+/** Lists the problems and then the warnings. One whose check has no page of its own leads to the view of its part. */
+export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): Finding[] {
+  const describe = (text: string, problem?: HealthProblem): Finding => {
+    const source = findings?.find((one) => one.text === text);
+    // During an upgrade, an older pillar-api names only the parts of problems, and a newer one may have more parts.
+    const part = source?.part ?? parts?.find((one) => one.problems.includes(text))?.name;
+    const view: ViewId | undefined = PARTS[part as PartName]?.view;
+    const own = problem?.proposal
+      ? { label: 'Review and acknowledge it', link: linkTo(['proposals', problem.proposal]) }
+      : source && remedyOfCheck(source.check, source.about);
+    return { text, problem, view, remedy: own ?? (view && remedyIn(view)) };
+  };
+  return [...problems.map((one) => describe(one.title, one)), ...warnings.map((one) => describe(one))];
+}
+
+export function remedyIn(view: ViewId, item?: string): Remedy {
+  return { label: `Open ${item ?? VIEWS[view].tab}`, link: linkToView(view, item) };
+}
+
+function remedyOfCheck(check: string, about: string): Remedy | undefined {
+  switch (check) {
+    case 'dead_letters':
+    case 'filling_subscriber':
+    case 'inbox':
+    case 'webhook':
+      return remedyIn('events', about);
+    case 'waiting': {
+      const [flow, service] = about.split(' ');
+      return flow === 'inbox' ? remedyIn('events', service) : undefined;
+    }
+    case 'failed_minions':
+      return { label: 'Show these minions', link: linkTo(['minions'], { state: 'failed' }) };
+    case 'rejected':
+      return { label: 'Show these minions', link: linkTo(['minions'], { state: 'rejected' }) };
+    case 'minion_states':
+    case 'references':
+    case 'rekeyed':
+    case 'unplaced':
+    case 'unregistered':
+      return { label: 'Open Minions', link: linkTo(['minions']) };
+    case 'approvers':
+    case 'expired_token':
+    case 'token':
+      return may('token:read') ? { label: 'Open Tokens', link: linkTo(['tokens']) } : undefined;
+    case 'limit':
+      return remedyIn('masters');
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,72 @@
+import { isMapping, showName, type Value, type ValueObject } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
+import { writeJson } from '../../lib/values.ts';
+import { Button } from '../../parts/controls.tsx';
+import { CopyButton } from '../../parts/copy.tsx';
+import { Details, Modal, Notice } from '../../parts/modal.tsx';
+
+/** A refused body may be any JSON, so no attribute can be taken for granted. */
+export function attributeOf(event: Value, name: string): string {
+  const value = isMapping(event) ? event[name] : undefined;
+  return typeof value === 'string' && value !== '' ? showName(value) : '';
+}
+
+/** An event's ID, which opens the event, above its type. */
+export function EventName({ event, onOpen }: { event: Value; onOpen: () => void }) {
+  return (
+    <div>
+      <Button class="link mono" onClick={onOpen}>
+        {attributeOf(event, 'id') || '(no ID)'}
+      </Button>
+      <small class="below mono">{attributeOf(event, 'type')}</small>
+    </div>
+  );
+}
+
+type DialogProps = {
+  event: Value;
+  facts: Record<string, string | undefined>;
+  buttons?: ComponentChildren;
+  onClose: () => void;
+};
+
+export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
+  const title = `Event ${attributeOf(event, 'id') || 'without an ID'}`;
+  const fields: ValueObject = isMapping(event) ? event : { data: event };
+  const { data, ...attributes } = fields;
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Notice
+        title={title}
+        onClose={onClose}
+        otherButton={
+          <>
+            <CopyButton label="Copy the event" text={() => writeJson(event, '\n')} />
+            {buttons}
+          </>
+        }
+      >
+        <Details rows={{ Type: attributeOf(event, 'type'), Subject: attributeOf(event, 'subject'), ...facts }} />
+        {data === undefined ? <p class="faint">{explainNoData(attributes)}</p> : <Json value={data} />}
+        <details open={data === undefined}>
+          <summary class="is">All attributes</summary>
+          <Json value={attributes} />
+        </details>
+      </Notice>
+    </Modal>
+  );
+}
+
+function explainNoData(attributes: ValueObject): string {
+  if ('data_base64' in attributes) return 'Its data is binary, and is shown below in Base64.';
+  if ('beginning' in attributes) return 'It was too large to keep, so only its beginning is shown below.';
+  return 'It has no data to show. Data is withheld if its publisher has a secret in a schema, or was deleted.';
+}
+
+function Json({ value }: { value: Value }) {
+  return (
+    <pre class="big block mono" translate={false}>
+      {writeJson(value, '\n')}
+    </pre>
+  );
+}

@@ -1,0 +1,125 @@
+import type { HealthReport } from '@colonnade/contracts';
+import { matchesEvent } from '@colonnade/contracts/event-names';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { formatAgo, formatExact, formatNumber } from '../../lib/format.ts';
+import { Details } from '../../parts/modal.tsx';
+import { Panel, Table } from '../../parts/sheet.tsx';
+import { Await } from '../../parts/states.tsx';
+import { listFindings } from '../health/findings.ts';
+import { Problems } from '../health/problems.tsx';
+import { SystemFrame } from '../system/frame.tsx';
+import { linkToView } from '../system/views.ts';
+import { DeadLetters } from './dead-letters.tsx';
+import { Hosts } from './hosts.tsx';
+import { describeError, describeWaiting, readServices, type Service, withInbox } from './inboxes.ts';
+import { Published } from './published.tsx';
+import { DeadCount, LIST_EVERY_MS, Waiting } from './services.tsx';
+
+const EVERY_MS = 5000;
+
+/** One service: what it published, what it failed to receive, its subscribers and its hosts. */
+export function ServiceDetail({ id, report }: { id: string; report: HealthReport | undefined }) {
+  const loaded = useLoad(
+    async (signal) => await withInbox(await call('GET /services/:id', { params: { id }, signal }), signal),
+    [id],
+    EVERY_MS,
+  );
+  // Dead letters have a card of their own.
+  const findings = (report ? listFindings(report) : []).filter(
+    ({ remedy, problem }) => remedy?.link === linkToView('events', id) && problem?.check !== 'dead_letters',
+  );
+  return (
+    <SystemFrame view="events" item={id}>
+      <Problems findings={findings} />
+      <Await loaded={loaded} what="this service">
+        {(service) => (
+          <div class="sheets sided">
+            <div>
+              {service.inbox && <DeadLetters service={id} count={service.inbox.dead_letters} />}
+              <Published service={id} isPublisher={service.types.length > 0 || !service.subscription} />
+            </div>
+            <div>
+              {service.subscription && <Subscription {...service} />}
+              {service.types.length > 0 && <Subscribers {...service} />}
+              {service.types.length > 0 && <Types {...service} />}
+              <Hosts service={id} />
+            </div>
+          </div>
+        )}
+      </Await>
+    </SystemFrame>
+  );
+}
+
+function Subscription(service: Service) {
+  const { subscription, inbox } = service;
+  return (
+    <Panel title="Subscription">
+      <Details
+        rows={{
+          Receives: subscription?.events.join(', '),
+          Webhook: originOf(subscription?.webhook),
+          Waiting: describeWaiting(service),
+          'In delivery': inbox && formatNumber(inbox.unacknowledged),
+          Delivered: inbox?.last_success_at && formatAgo(inbox.last_success_at),
+          Paused: inbox?.paused_until && `until ${formatExact(inbox.paused_until)}`,
+          'Last error': describeError(service),
+        }}
+      />
+    </Panel>
+  );
+}
+
+/** A webhook's path or query may hold a credential. */
+function originOf(url: string | undefined): string | undefined {
+  return url !== undefined && URL.canParse(url) ? new URL(url).origin : undefined;
+}
+
+function Subscribers({ id, types, etag }: Service) {
+  const patternsOf = ({ subscription }: Service) =>
+    subscription?.events.filter((pattern) => types.some(({ type }) => matchesEvent(pattern, { service: id, type }))) ?? [];
+  const loaded = useLoad((signal) => readServices(signal, (one) => patternsOf(one).length > 0), [etag], LIST_EVERY_MS);
+  return (
+    <Panel title="Subscribers" count={loaded.data?.length}>
+      <Await loaded={loaded} what="the subscribers">
+        {(rows) =>
+          rows.length === 0 ? (
+            <p class="faint">
+              No service receives these events. To subscribe one, run <code>colonnade subscription set</code>.
+            </p>
+          ) : (
+            <Table
+              title="Subscribers"
+              rows={rows}
+              columns={{
+                Service: (one) => (
+                  <>
+                    <a href={linkToView('events', one.id)}>{one.id}</a>
+                    <small class="below mono">{patternsOf(one).join(', ')}</small>
+                  </>
+                ),
+                Waiting,
+                'Dead letters': DeadCount,
+              }}
+            />
+          )
+        }
+      </Await>
+    </Panel>
+  );
+}
+
+function Types({ types }: Service) {
+  return (
+    <Panel title="Event types" count={types.length}>
+      <ul class="lines">
+        {types.map(({ type, schema }) => (
+          <li key={type}>
+            <code>{type}</code> <span class="faint">{schema === undefined ? 'any data' : 'has a schema'}</span>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
