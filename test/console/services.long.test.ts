@@ -17,6 +17,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
   const region = (name: string) => tab.page.getByRole('region', { name, exact: true });
   const says = (name: string, hasText: string | RegExp) => region(name).filter({ hasText }).waitFor();
   const dialog = () => tab.page.getByRole('dialog');
+  const dialogSays = (hasText: RegExp) => dialog().filter({ hasText }).waitFor();
   const choose = (name: string) => dialog().getByRole('button', { name, exact: true }).click();
   const delivered = async (count: number) => {
     await eventually('the delivery', () => system.receiver.accepted.length >= count);
@@ -53,13 +54,16 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await tab.page.getByLabel('Find by ID, type or subject').fill('WANT');
     await tab.button('cart-9').waitFor({ state: 'detached' });
     await activate('wanted');
-    assert.match(await dialog().innerText(), /"big": 9007199254740993,\s+"html": "<img src=x>"/u);
+    await dialogSays(/"big": 9007199254740993,\s+"html": "<img src=x>"/u);
     await choose('Close');
   });
 
   test('Activity names the service that a host enrolled for', async () => {
     await tab.go('activity');
-    await tab.page.locator('.event', { hasText: 'A host enrolled for service shop' }).getByRole('link').click();
+    await tab.page
+      .locator('.event', { hasText: 'A host enrolled for service shop' })
+      .getByRole('link')
+      .click();
     await says('Subscribers', 'billing');
   });
 
@@ -77,7 +81,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await tab.signIn(system.world.stack.secrets.adminToken);
     await tab.page.getByRole('link', { name: 'The subscriber billing has dead letters' }).click();
     await tab.button(MARKUP).click();
-    assert.match(await dialog().innerText(), /HTTP 500.*"currency": "EUR"/su);
+    await dialogSays(/HTTP 500.*"currency": "EUR"/su);
     assert.deepEqual(await findFlaws(tab.page), []);
     system.receiver.events = 204;
     await choose('Redeliver');

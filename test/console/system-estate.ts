@@ -88,7 +88,8 @@ export async function startSystem() {
       const shop = await register('shop', { types: [{ type: 'order.placed' }, { type: 'cart.filled' }] });
       await register('billing', { subscription: { events: ['shop:order.*'], webhook: `${origin}/events` } });
       const data = { total: 42, currency: 'EUR', items: ['kettle', 'tea'] };
-      for (const id of ids) await shop.call('POST /events', { id, type: 'order.placed', subject: '/orders', data });
+      for (const id of ids)
+        await shop.call('POST /events', { id, type: 'order.placed', subject: '/orders', data });
       await eventually(
         'the dead letters',
         async () => (await admin('GET /services/billing/subscription')).dead_letters === ids.length,

@@ -4,7 +4,16 @@ import { eventually } from '../events/patience.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
 import { writeEstate } from '../support/stack.ts';
-import { DESKTOP, PHONE, findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import {
+  DESKTOP,
+  findFlaws,
+  launchBrowser,
+  openTab,
+  PHONE,
+  settle,
+  type Tab,
+  withoutBrowser,
+} from './browser.ts';
 import { addUser, GATE, MASTER, writeHook } from './estate.ts';
 import { keyboardOf } from './keyboard.ts';
 import { type System, startSystem } from './system-estate.ts';

@@ -6,18 +6,18 @@ import { connectInspector, DONE } from '@colonnade/bus';
 import {
   decode,
   EVENTS_DEAD_STREAM,
-  LIMITS,
-  OPERATIONS,
   encode,
   eventsDeadSubject,
   HEADER_HOOKS_SUCCEEDED,
-  zDeadLetter,
+  LIMITS,
+  OPERATIONS,
   SERVICE_EVENTS_STREAM,
   serviceEventSubject,
   serviceHooksConsumer,
   startCall,
   WORKLOAD_LIFETIME_S,
   zCloudEvent,
+  zDeadLetter,
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
@@ -430,7 +430,9 @@ describe('outside services', () => {
     for (const type of ['paid', 'padi']) await publish(token, { id: type, type, data: { pin: CANARY } });
     const shown = () =>
       Promise.all(
-        ['events', 'refusals'].map(async (list) => JSON.stringify(await listed(`/services/late/${list}`)).includes(CANARY)),
+        ['events', 'refusals'].map(async (list) =>
+          JSON.stringify(await listed(`/services/late/${list}`)).includes(CANARY),
+        ),
       );
     assert.deepEqual(await shown(), [true, true]);
     const types = [{ type: 'paid', schema: { properties: { pin: { writeOnly: true } } } }];
@@ -441,9 +443,18 @@ describe('outside services', () => {
   test('a failed hook is listed with the refusals until it succeeds, even if its event is cut short', async () => {
     await register('hooked', []);
     const runner = await world.bus.as('hook-runner');
-    const payload = encode(zDeadLetter, { reason: 'hook_failed', detail: '', seq: 7, subject: '', payload_b64: btoa('{"id') });
+    const payload = encode(zDeadLetter, {
+      reason: 'hook_failed',
+      detail: '',
+      seq: 7,
+      subject: '',
+      payload_b64: btoa('{"id'),
+    });
     const reasonsAfter = async (msgId: string, headers = {}) => {
-      await runner.publishDurable({ subject: eventsDeadSubject('hooked'), msgId, headers, payload }, startCall(30_000));
+      await runner.publishDurable(
+        { subject: eventsDeadSubject('hooked'), msgId, headers, payload },
+        startCall(30_000),
+      );
       return (await listed('/services/hooked/refusals')).items.map(({ reason }) => reason);
     };
     assert.deepEqual(await reasonsAfter('failed'), ['hook_failed']);

@@ -22,6 +22,7 @@ import { ROTATION_OPERATIONS } from './rotation.ts';
 import { SCHEMA_OPERATIONS } from './schemas.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
+import { SERVICE_ACTIVITY_OPERATIONS } from './service-activity.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
 import { SHARED_FILE_OPERATIONS } from './shared-files.ts';
 import { SIGN_IN_OPERATIONS } from './sign-in.ts';
@@ -58,6 +59,7 @@ export * from './rotation.ts';
 export * from './schemas.ts';
 export * from './search.ts';
 export * from './self.ts';
+export * from './service-activity.ts';
 export * from './services.ts';
 export * from './shared-files.ts';
 export * from './sign-in.ts';
@@ -98,6 +100,7 @@ export const OPERATIONS = [
   ...REPOSITORY_OPERATIONS,
   ...ROTATION_OPERATIONS,
   ...SCHEMA_OPERATIONS,
+  ...SERVICE_ACTIVITY_OPERATIONS,
   ...SIGN_IN_OPERATIONS,
 ] as const;
 

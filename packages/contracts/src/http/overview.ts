@@ -45,7 +45,9 @@ const zHealthReport = z.strictObject({
    * there are none, and up to 0.5.0.
    */
   findings: z
-    .array(z.strictObject({ text: z.string(), check: z.string(), about: z.string(), part: z.string().optional() }))
+    .array(
+      z.strictObject({ text: z.string(), check: z.string(), about: z.string(), part: z.string().optional() }),
+    )
     .optional(),
   /**
    * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,

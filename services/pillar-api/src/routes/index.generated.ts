@@ -29,6 +29,7 @@ import { schemaRoutes } from './schemas.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
+import { serviceActivityRoutes } from './service-activity.ts';
 import { enrolmentRoutes, serviceRoutes } from './services.ts';
 import { sharedFileRoutes } from './shared-files.ts';
 import { signInRoutes } from './sign-in.ts';
@@ -69,6 +70,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...scopeRestoreRoutes(parts),
   ...searchRoutes(parts),
   ...selfRoutes(parts),
+  ...serviceActivityRoutes(parts),
   ...enrolmentRoutes(parts),
   ...serviceRoutes(parts),
   ...sharedFileRoutes(parts),

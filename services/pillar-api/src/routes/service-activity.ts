@@ -16,7 +16,9 @@ export function serviceActivityRoutes({ estate, bus }: Parts): readonly Route[] 
       const { search, cursor } = input.query;
       const fromSeq = cursor === undefined ? undefined : seqOfCursor(cursor);
       const { found, nextSeq } = await findNewestEvents(bus, id, search, fromSeq);
-      return { body: { items: await viewEvents(estate.store, found), next_cursor: nextSeq?.toString() ?? null } };
+      return {
+        body: { items: await viewEvents(estate.store, found), next_cursor: nextSeq?.toString() ?? null },
+      };
     }),
     implement('GET /services/:id/refusals', async (input) => ({
       body: { items: await listRefusals(bus, await services.find(input)) },

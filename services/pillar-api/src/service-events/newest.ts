@@ -39,7 +39,12 @@ function mentions({ payload }: StoredMessage, search: string): boolean {
  * NATS reads only forward, so this steps back through ranges of the stream. A range doubles when it has few events,
  * which skips those of busier services quickly, and halves when they don't fit in one read.
  */
-async function* readBackward(bus: Reader, subject: string, fromSeq: number, batch: number): AsyncGenerator<StoredMessage> {
+async function* readBackward(
+  bus: Reader,
+  subject: string,
+  fromSeq: number,
+  batch: number,
+): AsyncGenerator<StoredMessage> {
   const { firstSeq, lastSeq } = await bus.readStreamEnds(SERVICE_EVENTS_STREAM);
   let endSeq = Math.min(fromSeq, lastSeq);
   const read = async (afterSeq: number, limit: number) => {

@@ -50,7 +50,12 @@ export function Activity() {
       <div class="title">
         <h1>Activity</h1>
         {hasFilters && (
-          <button type="button" class="unfold" aria-expanded={isUnfolded} onClick={() => setUnfolded(!isUnfolded)}>
+          <button
+            type="button"
+            class="unfold"
+            aria-expanded={isUnfolded}
+            onClick={() => setUnfolded(!isUnfolded)}
+          >
             {isFiltered ? 'Filters on' : 'Filters'}
           </button>
         )}
@@ -67,13 +72,7 @@ export function Activity() {
         <div class="feed">
           {hasFilters && <Filters {...filter} />}
           <Await loaded={loaded} what="the activity">
-            {(entries) => (
-              <Days
-                entries={entries}
-                more={loaded.more}
-                isFiltered={isFiltered}
-              />
-            )}
+            {(entries) => <Days entries={entries} more={loaded.more} isFiltered={isFiltered} />}
           </Await>
         </div>
         <News text={waiting > 0 && `Show ${waiting} new`} onShow={showNews} />

@@ -96,7 +96,8 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
 
 /** A task's ID tells people little, so it becomes a link to the task. */
 function Where({ text, pillarenv = '' }: { text: string; pillarenv?: string }) {
-  if (text !== ` in ${pillarenv}` || parseEnv(pillarenv).kind !== 'task') return <span class="faint">{text}</span>;
+  if (text !== ` in ${pillarenv}` || parseEnv(pillarenv).kind !== 'task')
+    return <span class="faint">{text}</span>;
   return (
     <span class="faint">
       {' in '}

@@ -8,8 +8,8 @@ import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { startGeneration } from '../system/generations.tsx';
-import { type Finding, type Remedy, remedyIn } from './findings.ts';
 import { linkToView } from '../system/views.ts';
+import { type Finding, type Remedy, remedyIn } from './findings.ts';
 import { RunHooks } from './run-hooks.tsx';
 
 type ProblemsProps = {
@@ -58,7 +58,16 @@ export function RemedyLink({ remedy }: { remedy: Remedy | undefined }) {
   );
 }
 
-function ProblemItem({ kind, check = '', urgency, title, detail, run, unknown, remedy }: HealthProblem & { remedy?: Remedy }) {
+function ProblemItem({
+  kind,
+  check = '',
+  urgency,
+  title,
+  detail,
+  run,
+  unknown,
+  remedy,
+}: HealthProblem & { remedy?: Remedy }) {
   const [isAsking, setAsking] = useState(false);
   const action = useAction();
   const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');

@@ -26,7 +26,9 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const turns = useLoad(readTurns, [], EVERY_MS);
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
-  const problems = seesEstate() ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) } : undefined;
+  const problems = seesEstate()
+    ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) }
+    : undefined;
   const ends = useExpirations(health);
   const others = turns.data?.others ?? 0;
   const own = ownCollections();
@@ -60,7 +62,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
         <Card title="Health" link={linkTo(['health'])} loaded={problems} empty={describeCalm(health.data)}>
           {({ text, problem, remedy }) => (
             <li>
-              <a href={remedy?.link ?? linkTo(['health'])}>{text}</a> <small class="urgent">{problem?.urgency}</small>
+              <a href={remedy?.link ?? linkTo(['health'])}>{text}</a>{' '}
+              <small class="urgent">{problem?.urgency}</small>
             </li>
           )}
         </Card>

@@ -34,7 +34,8 @@ export function DeadLetters({ service, count }: Props) {
 
 function Letters({ service: id, count }: Props) {
   const letters = usePages(
-    (cursor, signal) => call('GET /services/:id/dead-letters', { params: { id }, query: { cursor, limit: PAGE }, signal }),
+    (cursor, signal) =>
+      call('GET /services/:id/dead-letters', { params: { id }, query: { cursor, limit: PAGE }, signal }),
     [id, count],
   );
   const action = useAction();
@@ -56,7 +57,9 @@ function Letters({ service: id, count }: Props) {
   );
   return (
     <Panel title="Dead letters" count={count} tools={count > 1 && buttons('all')}>
-      <p class="faint">Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.</p>
+      <p class="faint">
+        Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.
+      </p>
       <ActionError error={action.error} />
       <Await loaded={letters} what="the dead letters">
         {(rows) => (
@@ -91,9 +94,15 @@ function Discard({ service, choice, onClose }: { service: string; choice: Choice
   const title = `Discard ${choice === 'all' ? 'all dead letters' : attributeOf(choice.event, 'id')}?`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm title={title} action="Discard" onConfirm={(reason) => settle('discard', service, choice, reason).then(onClose)} onCancel={onClose}>
+      <Confirm
+        title={title}
+        action="Discard"
+        onConfirm={(reason) => settle('discard', service, choice, reason).then(onClose)}
+        onCancel={onClose}
+      >
         <p>
-          <b>{service}</b> will never receive {choice === 'all' ? 'these events' : 'this event'}. You can’t undo this.
+          <b>{service}</b> will never receive {choice === 'all' ? 'these events' : 'this event'}. You can’t
+          undo this.
         </p>
       </Confirm>
     </Modal>

@@ -46,7 +46,9 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
           </>
         }
       >
-        <Details rows={{ Type: attributeOf(event, 'type'), Subject: attributeOf(event, 'subject'), ...facts }} />
+        <Details
+          rows={{ Type: attributeOf(event, 'type'), Subject: attributeOf(event, 'subject'), ...facts }}
+        />
         {data === undefined ? <p class="faint">{explainNoData(attributes)}</p> : <Json value={data} />}
         <details open={data === undefined}>
           <summary class="is">All attributes</summary>

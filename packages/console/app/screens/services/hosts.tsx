@@ -9,7 +9,11 @@ import { LIST_EVERY_MS } from './services.tsx';
 
 /** The hosts that may act as a service. Colonnade knows them only by their enrollments. */
 export function Hosts({ service: id }: { service: string }) {
-  const loaded = useLoad((signal) => call('GET /services/:id/enrolments', { params: { id }, signal }), [id], LIST_EVERY_MS);
+  const loaded = useLoad(
+    (signal) => call('GET /services/:id/enrolments', { params: { id }, signal }),
+    [id],
+    LIST_EVERY_MS,
+  );
   return (
     <Panel title="Hosts" count={loaded.data?.items.length}>
       <Await loaded={loaded} what="the hosts">
@@ -33,7 +37,10 @@ export function Hosts({ service: id }: { service: string }) {
   );
 }
 
-function describeHost({ last_used_at: used, expires_at: expires }: Item<'GET /services/:id/enrolments'>): Status {
+function describeHost({
+  last_used_at: used,
+  expires_at: expires,
+}: Item<'GET /services/:id/enrolments'>): Status {
   if (used !== null) return { tone: 'working', text: `Enrolled, got a token ${formatAgo(used)}` };
   if (expires === null) return { tone: 'unknown', text: 'No use recorded' };
   return Date.parse(expires) < Date.now()

@@ -4,7 +4,10 @@ import { PAGE_ROWS, readPages } from '../../api/load.ts';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 
 /** `inbox` is missing if the service has no subscription, and `fault` says why it could not be read. */
-export type Service = Item<'GET /services'> & { inbox?: Answer<'GET /services/:id/subscription'>; fault?: string };
+export type Service = Item<'GET /services'> & {
+  inbox?: Answer<'GET /services/:id/subscription'>;
+  fault?: string;
+};
 
 export function listTypes({ types }: Service): string {
   return types.map(({ type }) => type).join(', ');
@@ -22,7 +25,10 @@ export function describeError({ inbox, fault }: Service): string | undefined {
   return inbox?.last_error_at && `${showName(inbox.last_error ?? '')} (${formatAgo(inbox.last_error_at)})`;
 }
 
-export async function readServices(signal: AbortSignal, isWanted: (service: Service) => boolean = () => true): Promise<Service[]> {
+export async function readServices(
+  signal: AbortSignal,
+  isWanted: (service: Service) => boolean = () => true,
+): Promise<Service[]> {
   const services = await readPages((cursor) =>
     call('GET /services', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );

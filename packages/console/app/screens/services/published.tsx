@@ -45,7 +45,12 @@ export function Published({ service, isPublisher }: { service: string; isPublish
 
 function Recent({ service: id, search }: Props) {
   const loaded = usePages(
-    (cursor, signal) => call('GET /services/:id/events', { params: { id }, query: { cursor, search: search || undefined }, signal }),
+    (cursor, signal) =>
+      call('GET /services/:id/events', {
+        params: { id },
+        query: { cursor, search: search || undefined },
+        signal,
+      }),
     [id, search],
     search ? undefined : EVERY_MS,
   );
@@ -83,11 +88,17 @@ function Recent({ service: id, search }: Props) {
 }
 
 function Refused({ service: id, search, isOptional }: Props & { isOptional: boolean }) {
-  const loaded = useLoad((signal) => call('GET /services/:id/refusals', { params: { id }, signal }), [id], EVERY_MS);
+  const loaded = useLoad(
+    (signal) => call('GET /services/:id/refusals', { params: { id }, signal }),
+    [id],
+    EVERY_MS,
+  );
   const [shown, setShown] = useState<Refusal>();
   const [limit, setLimit] = useState(REFUSALS_SHOWN);
   const rows = (loaded.data?.items ?? []).filter(({ event }) =>
-    ['id', 'type', 'subject'].some((name) => attributeOf(event, name).toLowerCase().includes(search.toLowerCase())),
+    ['id', 'type', 'subject'].some((name) =>
+      attributeOf(event, name).toLowerCase().includes(search.toLowerCase()),
+    ),
   );
   if (isOptional && rows.length === 0) return null;
   return (
@@ -95,7 +106,9 @@ function Refused({ service: id, search, isOptional }: Props & { isOptional: bool
       <Await loaded={loaded} what="the refused events">
         {() =>
           rows.length === 0 ? (
-            <p class="faint">{search ? 'No refused event matches.' : 'None were refused for their type, size or content.'}</p>
+            <p class="faint">
+              {search ? 'No refused event matches.' : 'None were refused for their type, size or content.'}
+            </p>
           ) : (
             <Table
               title="Refused events"

@@ -8,7 +8,6 @@ import { Panel, Table } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
 import { listFindings } from '../health/findings.ts';
 import { Problems } from '../health/problems.tsx';
-import { SystemFrame } from '../system/frame.tsx';
 import { linkToView } from '../system/views.ts';
 import { DeadLetters } from './dead-letters.tsx';
 import { Hosts } from './hosts.tsx';
@@ -30,7 +29,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
     ({ remedy, problem }) => remedy?.link === linkToView('events', id) && problem?.check !== 'dead_letters',
   );
   return (
-    <SystemFrame view="events" item={id}>
+    <>
       <Problems findings={findings} />
       <Await loaded={loaded} what="this service">
         {(service) => (
@@ -48,7 +47,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
           </div>
         )}
       </Await>
-    </SystemFrame>
+    </>
   );
 }
 
@@ -78,8 +77,14 @@ function originOf(url: string | undefined): string | undefined {
 
 function Subscribers({ id, types, etag }: Service) {
   const patternsOf = ({ subscription }: Service) =>
-    subscription?.events.filter((pattern) => types.some(({ type }) => matchesEvent(pattern, { service: id, type }))) ?? [];
-  const loaded = useLoad((signal) => readServices(signal, (one) => patternsOf(one).length > 0), [etag], LIST_EVERY_MS);
+    subscription?.events.filter((pattern) =>
+      types.some(({ type }) => matchesEvent(pattern, { service: id, type })),
+    ) ?? [];
+  const loaded = useLoad(
+    (signal) => readServices(signal, (one) => patternsOf(one).length > 0),
+    [etag],
+    LIST_EVERY_MS,
+  );
   return (
     <Panel title="Subscribers" count={loaded.data?.length}>
       <Await loaded={loaded} what="the subscribers">
@@ -116,7 +121,8 @@ function Types({ types }: Service) {
       <ul class="lines">
         {types.map(({ type, schema }) => (
           <li key={type}>
-            <code>{type}</code> <span class="faint">{schema === undefined ? 'any data' : 'has a schema'}</span>
+            <code>{type}</code>{' '}
+            <span class="faint">{schema === undefined ? 'any data' : 'has a schema'}</span>
           </li>
         ))}
       </ul>

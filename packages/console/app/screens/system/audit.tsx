@@ -1,11 +1,11 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { call } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { State } from './state.tsx';
 import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { Sheet } from '../../parts/sheet.tsx';
+import { State } from './state.tsx';
 
 const RECORDS_CHECKED = '200';
 const BACKENDS: Record<string, string> = {

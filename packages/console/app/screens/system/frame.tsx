@@ -28,7 +28,12 @@ export function SystemFrame({ view, title = VIEWS[view].title, item, checkedAt, 
         {checkedAt && <p class="facts">checked at {formatClock(checkedAt)}</p>}
         <Tabs label="System views" current={view}>
           {Object.entries(VIEWS).map(([id, { tab }]) => (
-            <a key={id} class="chip" href={linkToView(id as ViewId)} aria-current={id === view ? 'page' : undefined}>
+            <a
+              key={id}
+              class="chip"
+              href={linkToView(id as ViewId)}
+              aria-current={id === view ? 'page' : undefined}
+            >
               {tab}
             </a>
           ))}

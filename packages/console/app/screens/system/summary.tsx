@@ -11,7 +11,9 @@ import { linkToView, type ViewId } from './views.ts';
 export function Summary({ report, view }: { report: HealthReport; view: ViewId }) {
   const names = (Object.keys(PARTS) as PartName[]).filter((name) => PARTS[name].view === view);
   const parts = names.map((name) => findPart(report, name));
-  const findings = listFindings(report).filter((one) => one.view === view || one.remedy?.link === linkToView(view));
+  const findings = listFindings(report).filter(
+    (one) => one.view === view || one.remedy?.link === linkToView(view),
+  );
   return (
     <>
       <div class="sheets">

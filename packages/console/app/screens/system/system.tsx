@@ -1,17 +1,16 @@
 import type { HealthReport } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
-import type { Loaded } from '../../api/load.ts';
+import { type Loaded, useLoad } from '../../api/load.ts';
 import { Await } from '../../parts/states.tsx';
-import { describeHealth, Health } from '../health/health.tsx';
 import { listFindings } from '../health/findings.ts';
+import { describeHealth, Health } from '../health/health.tsx';
 import { Problems } from '../health/problems.tsx';
+import { Services } from '../services/services.tsx';
 import { AuditBackends } from './audit.tsx';
 import { Certificates } from './certificates.tsx';
 import { Diagram } from './diagram.tsx';
 import { SystemFrame } from './frame.tsx';
 import { Generations } from './generations.tsx';
-import { ServiceDetail } from '../services/service.tsx';
-import { Services } from '../services/services.tsx';
 import { Keys, Masters, Store, Streams } from './sheets.tsx';
 import { EarlyWarnings, Summary } from './summary.tsx';
 import { TaskDetail } from './task.tsx';
@@ -23,7 +22,7 @@ type SystemProps = { view: ViewId; item: string | undefined; health: Loaded<Heal
 /** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
 export function System({ view, item, health }: SystemProps) {
   if (view === 'tasks' && item) return <TaskDetail key={item} id={item} />;
-  if (view === 'events' && item) return <ServiceDetail key={item} id={item} report={health.data} />;
+  if (view === 'events' && item) return <ServicePage key={item} id={item} report={health.data} />;
   if (view === 'health') {
     return (
       <SystemFrame view={view} title={describeHealth(health.data)} checkedAt={health.data?.at}>
@@ -52,10 +51,19 @@ export function System({ view, item, health }: SystemProps) {
   );
 }
 
-function contentOf(
-  view: Exclude<ViewId, 'health' | 'tasks'>,
-  report: HealthReport,
-): ComponentChildren {
+/** Loaded on demand, because many installations have no services. */
+function ServicePage({ id, report }: { id: string; report: HealthReport | undefined }) {
+  const loaded = useLoad(() => import('../services/service.tsx'), []);
+  return (
+    <SystemFrame view="events" item={id}>
+      <Await loaded={loaded} what="this service">
+        {({ ServiceDetail }) => <ServiceDetail id={id} report={report} />}
+      </Await>
+    </SystemFrame>
+  );
+}
+
+function contentOf(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthReport): ComponentChildren {
   switch (view) {
     case 'diagram':
       return (

@@ -19,7 +19,11 @@ type Task = Answer<'GET /tasks/:task_id'>;
 
 /** One task: the values that it gives, the minions that get them, and the pillarenv to ask for. */
 export function TaskDetail({ id }: { id: string }) {
-  const loaded = useLoad((signal) => call('GET /tasks/:task_id', { params: { task_id: id }, signal }), [id], EVERY_MS);
+  const loaded = useLoad(
+    (signal) => call('GET /tasks/:task_id', { params: { task_id: id }, signal }),
+    [id],
+    EVERY_MS,
+  );
   return (
     <SystemFrame view="tasks" item={showName(loaded.data?.tpl_id ?? '…')}>
       <Await loaded={loaded} what="this task">
@@ -66,9 +70,11 @@ function Pillars({ pillarenv, live }: Task) {
             <p class="faint">It has no pillars.</p>
           ) : (
             <dl class="given">
-              {pillars.toSorted((a, b) => a.name.localeCompare(b.name)).map((one) => (
-                <Given key={one.etag} pillar={one} />
-              ))}
+              {pillars
+                .toSorted((a, b) => a.name.localeCompare(b.name))
+                .map((one) => (
+                  <Given key={one.etag} pillar={one} />
+                ))}
             </dl>
           )
         }
@@ -91,7 +97,12 @@ function Given({ pillar }: { pillar: PillarView }) {
         {isWholeSecret(pillar) ? (
           <Secret pid={pid} place={pillar} />
         ) : (
-          <WholeValue holder={pillar} pid={pid} placeOf={() => pillar} linkTarget={(target) => <Targets {...target} />} />
+          <WholeValue
+            holder={pillar}
+            pid={pid}
+            placeOf={() => pillar}
+            linkTarget={(target) => <Targets {...target} />}
+          />
         )}
       </dd>
     </div>
