@@ -79,11 +79,13 @@ describe('outside services', () => {
   };
   const publish = (token: string, event: object, url = world.api.url) =>
     sendPlain(as(token, url), 'POST', '/events', event);
-  const published = async () => {
-    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows };
+  const published = async (only = '>') => {
+    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: only };
     const stored = await (await world.bus.as('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
     return stored.map(({ subject, payload }) => ({ subject, event: decode(zCloudEvent, payload) }));
   };
+  const copiesOf = async ({ id, type }: { id: string; type: string }) =>
+    (await published(serviceEventSubject('shop', type))).filter(({ event }) => event.id === id).length;
   const letters = async (service: string) => {
     await using inspector = await connectInspector({
       servers: world.bus.nats.url,
@@ -507,20 +509,19 @@ describe('outside services', () => {
       await (await world.bus.as('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
     };
     const event = { id: 'full', type: 'order.paid' };
-    const copies = async () => (await published()).filter((one) => one.event.id === event.id).length;
     await provision(1);
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
     assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
-    assert.equal(await copies(), 0);
+    assert.equal(await copiesOf(event), 0);
     // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     await provision(4 * MIB);
     assert.equal((await publish(token, event)).status, 201);
     assert.equal((await publish(token, event)).status, 200);
-    assert.equal(await copies(), 1);
+    assert.equal(await copiesOf(event), 1);
   });
 
   test('without NATS nothing is accepted, and a later retry stores the event once', async () => {
@@ -535,8 +536,6 @@ describe('outside services', () => {
       [200, 201].includes((await publish(token, event)).status),
     );
     assert.equal((await publish(token, event)).status, 200);
-    const found = await waitFor('the witness to be back', () => published().catch(() => undefined));
-    const ids = found.map(({ event: { id } }) => id);
-    assert.equal(ids.filter((id) => id === 'away').length, 1);
+    assert.equal(await waitFor('the witness to be back', () => copiesOf(event)), 1);
   });
 });
