@@ -6,6 +6,9 @@ import { connectInspector, DONE } from '@colonnade/bus';
 import {
   decode,
   EVENTS_DEAD_STREAM,
+  encode,
+  eventsDeadSubject,
+  HEADER_HOOKS_SUCCEEDED,
   LIMITS,
   OPERATIONS,
   SERVICE_EVENTS_STREAM,
@@ -14,11 +17,13 @@ import {
   startCall,
   WORKLOAD_LIFETIME_S,
   zCloudEvent,
+  zDeadLetter,
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { listRefusals } from '../src/service-events/refusals.ts';
 import { createRoom } from '../src/service-events/room.ts';
 import {
   type ApiWorld,
@@ -74,11 +79,13 @@ describe('outside services', () => {
   };
   const publish = (token: string, event: object, url = world.api.url) =>
     sendPlain(as(token, url), 'POST', '/events', event);
-  const published = async () => {
-    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows };
+  const published = async (only = '>') => {
+    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: only };
     const stored = await (await world.bus.as('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
     return stored.map(({ subject, payload }) => ({ subject, event: decode(zCloudEvent, payload) }));
   };
+  const copiesOf = async ({ id, type }: { id: string; type: string }) =>
+    (await published(serviceEventSubject('shop', type))).filter(({ event }) => event.id === id).length;
   const letters = async (service: string) => {
     await using inspector = await connectInspector({
       servers: world.bus.nats.url,
@@ -395,6 +402,72 @@ describe('outside services', () => {
     for (const secret of [CANARY, token]) assert.ok(!all.includes(secret));
   });
 
+  const listed = async (url: string) =>
+    plain(await world.admin.call('GET', url)) as {
+      items: { event: { id: string }; reason?: string }[];
+      next_cursor?: string | null;
+    };
+
+  test("a service's events are listed newest first, past those of others and beyond the size of one read", async () => {
+    await register('bursts', [{ type: 'tick' }]);
+    const [own, other] = [await identity('bursts'), await identity('mill')];
+    const ids = Array.from({ length: 45 }, (_, n) => `own-${n}`);
+    for (const [n, id] of ids.entries()) {
+      await publish(own.token, { id, type: 'tick', data: 'x'.repeat(n < 20 ? 60_000 : 1) });
+      if (n < 42) continue;
+      for (let k = 0; k < 25; k++) await publish(other.token, { id: `${n}-${k}`, type: 'flour' });
+    }
+    const find = async (search: string, cursor = ''): Promise<string[]> => {
+      const { items, next_cursor: next } = await listed(`/services/bursts/events?search=${search}${cursor}`);
+      return [...items.map(({ event }) => event.id), ...(next ? await find(search, `&cursor=${next}`) : [])];
+    };
+    assert.deepEqual(await find(''), ids.toReversed());
+    assert.deepEqual(await find('OWN-1'), ids.filter((id) => id.startsWith('own-1')).toReversed());
+    assert.deepEqual(await find('xxx'), []);
+  });
+
+  test('once a schema marks a secret, neither stored nor refused events show their data', async () => {
+    await register('late', [{ type: 'paid' }]);
+    const { token } = await identity('late');
+    for (const type of ['paid', 'padi']) await publish(token, { id: type, type, data: { pin: CANARY } });
+    const shown = () =>
+      Promise.all(
+        ['events', 'refusals'].map(async (list) =>
+          JSON.stringify(await listed(`/services/late/${list}`)).includes(CANARY),
+        ),
+      );
+    assert.deepEqual(await shown(), [true, true]);
+    const types = [{ type: 'paid', schema: { properties: { pin: { writeOnly: true } } } }];
+    await sendPlain(world.admin, 'PUT', '/services/late', { types }, { 'if-match': '*' });
+    assert.deepEqual(await shown(), [false, false]);
+  });
+
+  test('a failed hook is listed with the refusals until it succeeds, even if its event is cut short', async () => {
+    await register('hooked', []);
+    const runner = await world.bus.as('hook-runner');
+    const payload = encode(zDeadLetter, {
+      reason: 'hook_failed',
+      detail: '',
+      seq: 7,
+      subject: '',
+      payload_b64: btoa('{"id'),
+    });
+    const reasonsAfter = async (msgId: string, headers = {}) => {
+      await runner.publishDurable(
+        { subject: eventsDeadSubject('hooked'), msgId, headers, payload },
+        startCall(30_000),
+      );
+      return (await listed('/services/hooked/refusals')).items.map(({ reason }) => reason);
+    };
+    assert.deepEqual(await reasonsAfter('failed'), ['hook_failed']);
+    assert.deepEqual(await reasonsAfter('retried', { [HEADER_HOOKS_SUCCEEDED]: 'true' }), []);
+  });
+
+  test('without permission to read refusals, the error says how to get it', async () => {
+    const service = { id: 'shop', types: [], enrolmentIds: [], tick: 1 };
+    await assert.rejects(listRefusals(await world.bus.as('hook-runner'), service), { code: 'conflict' });
+  });
+
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
     const [own, rightless] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
     const { token } = await identity();
@@ -436,20 +509,19 @@ describe('outside services', () => {
       await (await world.bus.as('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
     };
     const event = { id: 'full', type: 'order.paid' };
-    const copies = async () => (await published()).filter((one) => one.event.id === event.id).length;
     await provision(1);
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
     assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
-    assert.equal(await copies(), 0);
+    assert.equal(await copiesOf(event), 0);
     // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     await provision(4 * MIB);
     assert.equal((await publish(token, event)).status, 201);
     assert.equal((await publish(token, event)).status, 200);
-    assert.equal(await copies(), 1);
+    assert.equal(await copiesOf(event), 1);
   });
 
   test('without NATS nothing is accepted, and a later retry stores the event once', async () => {
@@ -464,8 +536,6 @@ describe('outside services', () => {
       [200, 201].includes((await publish(token, event)).status),
     );
     assert.equal((await publish(token, event)).status, 200);
-    const found = await waitFor('the witness to be back', () => published().catch(() => undefined));
-    const ids = found.map(({ event: { id } }) => id);
-    assert.equal(ids.filter((id) => id === 'away').length, 1);
+    assert.equal(await waitFor('the witness to be back', () => copiesOf(event)), 1);
   });
 });

@@ -1,0 +1,50 @@
+import { useLoad } from '../../api/load.ts';
+import { formatNumber } from '../../lib/format.ts';
+import { Sheet } from '../../parts/sheet.tsx';
+import { Await } from '../../parts/states.tsx';
+import { linkToView } from '../system/views.ts';
+import { describeError, describeWaiting, listTypes, readServices, type Service } from './inboxes.ts';
+
+/** The list needs one request for each subscriber. */
+export const LIST_EVERY_MS = 30_000;
+
+/** The services that publish or receive events, and how far behind each one is. */
+export function Services() {
+  const services = useLoad(readServices, [], LIST_EVERY_MS);
+  return (
+    <Await loaded={services} what="the services">
+      {(rows) => (
+        <div class="sheets single">
+          <Sheet
+            title="Services"
+            rows={rows}
+            empty={
+              <>
+                No services yet. To let your program publish or receive events, run{' '}
+                <code>colonnade service create NAME --save DIR</code>.
+              </>
+            }
+            columns={{
+              Service: ({ id }) => <a href={linkToView('events', id)}>{id}</a>,
+              Publishes: (one) => <code>{listTypes(one)}</code>,
+              Receives: (one) => <code>{one.subscription?.events.join(', ')}</code>,
+              Waiting,
+              'Dead letters': DeadCount,
+              'Last error': describeError,
+            }}
+          />
+        </div>
+      )}
+    </Await>
+  );
+}
+
+export function Waiting(service: Service) {
+  const text = describeWaiting(service);
+  return service.inbox?.is_full ? <b class="urgent">{text}</b> : text;
+}
+
+export function DeadCount({ inbox, fault }: Service) {
+  if (inbox?.dead_letters) return <b class="urgent">{formatNumber(inbox.dead_letters)}</b>;
+  return fault ? 'unknown' : inbox && 'none';
+}
