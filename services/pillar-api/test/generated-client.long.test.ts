@@ -1,24 +1,34 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { writeFile } from 'node:fs/promises';
+import { copyFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
-import { ensureVenv } from '../../../test/support/python.ts';
-import { startWorld } from './support.ts';
+import { ensureNpmPackages } from '../../../test/support/npm-packages.ts';
+import { stackForTests } from '../../../test/support/stack.ts';
+import { openProject } from './generated-client/project.ts';
 
-test('a client generated from the OpenAPI document creates, updates and deletes a pillar', {
+const PINS = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3'];
+const OUR_MODULES = path.join(import.meta.dirname, '../../../node_modules');
+const TYPE_CHECK = [
+  path.join(OUR_MODULES, 'typescript/bin/tsc'),
+  ...['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext'],
+  ...['--types', 'node', '--typeRoots', path.join(OUR_MODULES, '@types')],
+];
+
+test('a generated TypeScript client creates a pillar, and publishes and receives events', {
   timeout: 600_000,
 }, async () => {
-  const python = await ensureVenv('openapi-client', ['openapi-python-client==0.26.2']);
-  await using world = await startWorld();
-  const env = { URL: world.api.url, TOKEN: world.adminToken, PYTHONPATH: world.dir };
-  const run = (...args: string[]) => promisify(execFile)(python, args, { cwd: world.dir, env });
-  // Skip the generator's formatting step.
-  await writeFile(path.join(world.dir, 'config.json'), '{"post_hooks":[]}');
-  await run(
-    ...['-m', 'openapi_python_client', 'generate', '--url', `${world.api.url}/openapi.json`],
-    ...['--config', 'config.json', '--meta', 'none', '--output-path', 'generated'],
-  );
-  assert.equal((await run(path.join(import.meta.dirname, 'generated_client.py'))).stdout, '1 2 412 404\n');
+  const modules = await ensureNpmPackages('openapi-client', PINS);
+  await using world = await stackForTests({ exchangePort: 0 });
+  const { dir, documentUrl, run, saveExample } = await openProject(world.stack);
+  const node = async (...args: string[]) => (await run(process.execPath, ...args)).stdout;
+  await symlink(modules, path.join(dir, 'node_modules'));
+  await node('node_modules/.bin/openapi-typescript', documentUrl, '-o', 'colonnade.d.ts');
+
+  await copyFile(new URL('generated-client/program.mts', import.meta.url), path.join(dir, 'program.mts'));
+  await node(...TYPE_CHECK, 'program.mts');
+  assert.equal(await node('program.mts'), 'batched binary short structured\n');
+
+  await saveExample('automation/events.md', 'ts', 'shop.mts');
+  await node(...TYPE_CHECK, 'shop.mts');
+  assert.match(await node('shop.mts'), /^order\.placed \{ total: 42 \}/u);
 });
