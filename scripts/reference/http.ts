@@ -1,12 +1,11 @@
-import { readFileSync } from 'node:fs';
 import { describeRequest } from '../../packages/audit/src/http/describe.ts';
 import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http/roles.ts';
+import { buildInlineOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
 import { code, page, table } from './markdown.ts';
 
-/**
- * The subset of the OpenAPI document that this page uses. `npm run verify` checks that the document matches the code.
- */
+/** The subset of the OpenAPI document that this page uses. */
 type Schema = {
+  $ref?: string;
   type?: string | string[];
   description?: string;
   enum?: readonly unknown[];
@@ -30,10 +29,8 @@ type Operation = {
 };
 type Field = { name: string; schema: Schema; required: boolean; inQuery: boolean; text: string };
 
-const source = new URL('../../services/pillar-api/openapi.generated.json', import.meta.url);
-
 export function httpPage(): string {
-  const { paths } = JSON.parse(readFileSync(source, 'utf8')) as {
+  const { paths } = buildInlineOpenApi() as {
     paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   };
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
@@ -103,6 +100,7 @@ function fieldsOf({ parameters = [], requestBody }: Operation): Field[] {
 
 /** Summarizes a schema in a few words, such as `1 to 500`. */
 function kindOf(schema: Schema): string {
+  if (schema.$ref !== undefined) return 'object';
   if (schema.anyOf !== undefined) return [...new Set(schema.anyOf.map(kindOf))].join(' or ');
   if (schema.enum !== undefined) return schema.enum.map((value) => code(String(value))).join(', ');
   if (schema.const !== undefined) return code(String(schema.const));
@@ -110,6 +108,7 @@ function kindOf(schema: Schema): string {
   if (type === 'array') {
     return `list of ${items === undefined ? 'any' : kindOf(items)}${maxItems === undefined ? '' : `, up to ${maxItems}`}`;
   }
+  if (maximum === Number.MAX_SAFE_INTEGER) return minimum === -maximum ? 'integer' : `${minimum} or more`;
   if (type === 'integer' && minimum !== undefined && maximum !== undefined) return `${minimum} to ${maximum}`;
   return type === undefined ? 'any' : [type].flat().join(' or ').replace('string', 'text');
 }

@@ -12,11 +12,13 @@ import {
   OPERATIONS,
   type Operation,
 } from '@colonnade/contracts';
+import type { ApiAnswer } from '@colonnade/embedded';
 import { canonicalText, type Value } from '@colonnade/value';
 import { z } from 'zod';
+import { schemaChecker } from '../../../test/support/api-documents.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildOpenApi } from '../src/openapi/build.ts';
+import { buildInlineOpenApi, buildOpenApi } from '../src/openapi/build.ts';
 import { allRoutes } from '../src/routes/index.generated.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { exampleSteps, type Step } from './examples.ts';
@@ -38,7 +40,21 @@ type Described = {
     { content?: Record<string, unknown>; links?: Record<string, { parameters: object }> }
   >;
 };
-const PATHS = buildOpenApi().paths as Record<string, Record<string, Described>>;
+const INLINE = buildInlineOpenApi();
+const PATHS = INLINE.paths as Record<string, Record<string, Described>>;
+/** `Rule` and `CloudEvent` are for requests. In a response, a rule can also be an `UnknownRule`. */
+const RESPONSE_SCHEMAS = Object.entries((INLINE.components as { schemas: object }).schemas).filter(
+  ([name]) => !['Rule', 'CloudEvent'].includes(name),
+);
+const assertFits = schemaChecker(buildOpenApi());
+
+/** Checks an example's response against the named schemas that clients get. */
+function assertDocumented({ operation }: Step, answer: ApiAnswer): void {
+  const [path, method] = [operation.path.replace(/:(\w+)/gu, '{$1}'), operation.method.toLowerCase()];
+  if (PATHS[path]?.[method]?.responses[answer.status]?.content?.['application/json'] === undefined) return;
+  const response = ['paths', path, method, 'responses', String(answer.status)];
+  assertFits([...response, 'content', 'application/json', 'schema'], plain(answer));
+}
 
 function requiresIfMatch({ operation }: Step): boolean {
   const found = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
@@ -47,7 +63,7 @@ function requiresIfMatch({ operation }: Step): boolean {
 
 test('response schemas are open to new fields and values, and request bodies are not', () => {
   const operations = Object.values(PATHS).flatMap((methods) => Object.values(methods));
-  const responses = JSON.stringify([operations.map((one) => one.responses), buildOpenApi().components]);
+  const responses = JSON.stringify([operations.map((one) => one.responses), RESPONSE_SCHEMAS]);
   assert.doesNotMatch(responses, /"additionalProperties":false/u);
   assert.doesNotMatch(responses, /"enum":\["[^\]]*\](?!\},\{"type":"string"\})/u);
   assert.match(JSON.stringify(PATHS['/pillars']?.post?.requestBody), /"additionalProperties":false/u);
@@ -68,7 +84,7 @@ test('a response may have a new kind wherever it has one of several', () => {
   };
   for (const [path, methods] of Object.entries(PATHS))
     for (const { responses } of Object.values(methods)) visit(responses, path);
-  visit(buildOpenApi().components as Part, 'components');
+  visit(RESPONSE_SCHEMAS as Part, 'components');
   assert.deepEqual(closed, []);
 });
 
@@ -135,7 +151,9 @@ describe('the served document', () => {
           'the document says that If-Match is required; if it is not, give the operation `conditions`';
         assert.equal((await examples.send(step, { withoutIfMatch: true })).status, 428, how);
       }
-      await examples.finish(step, await examples.send(step));
+      const answer = await examples.send(step);
+      await examples.finish(step, answer);
+      assertDocumented(step, answer);
     });
   }
 

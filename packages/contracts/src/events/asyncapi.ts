@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import {
   AUDIT_ANCHOR_SUBJECTS,
   AUDIT_DEAD_SUBJECTS,
@@ -8,6 +8,8 @@ import {
   zAuditEventList,
 } from '../audit/audit.ts';
 import { ENDPOINTS } from '../bus/permissions.ts';
+import { jsonSchemaOf } from '../json-schema.ts';
+import { EXCHANGE_API } from './asyncapi-exchange.ts';
 import { type AnyEventType, EVENT_DATA } from './data.ts';
 import { zDeadLetter } from './dead-letters.ts';
 import { eventSubject, zCloudEvent } from './events.ts';
@@ -15,10 +17,26 @@ import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './
 
 type Json = Record<string, unknown>;
 
-/** Builds the AsyncAPI 3.0 document for the bus: endpoints, events and the audit stream. */
+const INFO = {
+  title: 'Colonnade on NATS',
+  version: '1',
+  description:
+    'Outside services use the channels `publish`, `inbox` and `webhook`, on the servers `exchange` and `subscriber`. ' +
+    "Actions are Colonnade's, so a service sends what Colonnade receives. The OpenAPI document covers publishing and polling over HTTP.",
+  license: { name: 'Apache-2.0' },
+};
+
+const BUS = {
+  host: '{address}',
+  protocol: 'nats',
+  description: "The internal bus, which only Colonnade's own services may join.",
+  variables: { address: { description: 'The host and port in `NATS_URL`.' } },
+};
+
+/** Builds the AsyncAPI 3.0 document: first the exchange and webhooks, and then the internal bus. */
 export function buildAsyncApi(): Json {
-  const channels: Json = {};
-  const operations: Json = {};
+  const channels: Json = { ...EXCHANGE_API.channels };
+  const operations: Json = { ...EXCHANGE_API.operations };
   for (const endpoint of ENDPOINTS) {
     channels[endpoint.name] = channel(endpoint.subject, {
       request: message(endpoint.request),
@@ -54,29 +72,19 @@ export function buildAsyncApi(): Json {
   operations['audit-anchors'] = { action: 'send', channel: { $ref: '#/channels/audit-anchors' } };
   return {
     asyncapi: '3.0.0',
-    info: { title: 'Colonnade on NATS', version: '1', license: { name: 'Apache-2.0' } },
+    info: INFO,
     defaultContentType: 'application/json',
+    servers: { ...EXCHANGE_API.servers, bus: BUS },
     channels,
     operations,
+    components: { schemas: EXCHANGE_API.schemas },
   };
 }
 
 function channel(address: string, messages: Json): Json {
-  return { address, messages };
+  return { address, servers: [{ $ref: '#/servers/bus' }], messages };
 }
 
 function message(schema: z.ZodType): Json {
   return { payload: jsonSchemaOf(schema) };
-}
-
-/** Describes a schema as it appears on the wire: `int()` is a JSON integer, and a value can be anything. */
-function jsonSchemaOf(schema: z.ZodType): Json {
-  const { $schema: _, ...rest } = z.toJSONSchema(schema, {
-    io: 'input',
-    unrepresentable: 'any',
-    override: ({ zodSchema, jsonSchema }) => {
-      if (zodSchema._zod.def.type === 'bigint') jsonSchema.type = 'integer';
-    },
-  });
-  return rest;
 }

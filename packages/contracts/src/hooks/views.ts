@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
-import { pageOf, secretField, zTime } from '../http/common.ts';
+import { pageOf, secretField, zTime, zTimeId } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zHookResult } from './hooks.ts';
@@ -149,7 +149,7 @@ export const hooksHistory = defineEndpoint({
 
 const generationFields = {
   /** The time at which the generation started. */
-  id: zTime,
+  id: zTimeId,
   ended_at: zTime,
   status: z.enum(['finished', 'failed']),
   /** Treated as secret because it can include the output of the hook that stopped the generation. */
@@ -167,12 +167,12 @@ const zCauses = z.array(z.string());
 export const zGenerationProgress = z.strictObject({
   /** `minions` is 0 until the affected minions are known. */
   running: z
-    .strictObject({ id: zTime, step: z.string(), minions: int(), done: int(), causes: zCauses })
+    .strictObject({ id: zTimeId, step: z.string(), minions: int(), done: int(), causes: zCauses })
     .nullable(),
   /** Whether changes are waiting for the next generation. */
   is_due: z.boolean(),
   /** The last generation that has ended. */
-  last: zTime.nullable(),
+  last: zTimeId.nullable(),
 });
 
 export const hooksProgress = defineEndpoint({
@@ -218,7 +218,7 @@ export const hooksGeneration = defineEndpoint({
   callers: ['pillar-api'],
   /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
   request: z.strictObject({
-    id: zTime,
+    id: zTimeId,
     explained: z.boolean().optional(),
     check_queue: z.boolean().optional(),
   }),

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
+import { documentedAs, type JsonSchema, jsonSchemaOf, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
 import { COMPARISONS, type CollectionRule, conditionsOf } from '../pillars/rules.ts';
@@ -48,7 +49,7 @@ export const zCollectionView = z.strictObject({
   /** The environment of the collection's pillars. */
   pillarenv: z.string(),
   /** The membership rule. Without one, the collection has only explicitly added members. */
-  rule: zValue.optional(),
+  rule: documentedAs(zValue, { anyOf: [schemaRef('Rule'), schemaRef('UnknownRule')] }).optional(),
   clock: int(),
   etag: z.string(),
 });
@@ -78,7 +79,7 @@ const zField = z
     `must be one of ${RULE_FIELDS.join(', ')}, or properties.<key>`,
   );
 
-const zScalar = zValue.refine(
+const zScalar = documentedAs(zValue, { type: ['string', 'number', 'boolean'] }).refine(
   (v) =>
     v !== null &&
     typeof v !== 'object' &&
@@ -90,7 +91,7 @@ const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryT
 const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...COMPARISONS];
 
 export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
-const zBound = zValue.refine(
+const zBound = documentedAs(zValue, { type: ['string', 'number'], pattern: DOTTED_VERSION.source }).refine(
   (v) => typeof v === 'bigint' || typeof v === 'number' || (typeof v === 'string' && DOTTED_VERSION.test(v)),
   'must be a number, or a version of digits and dots such as "22.04"',
 );
@@ -119,21 +120,29 @@ const zCondition = z.discriminatedUnion(
 
 /** Builds the schema one level at a time, which enforces the depth limit. */
 function ruleOfDepth(depth: number): z.ZodType {
-  if (depth === 1) return zCondition;
-  const inner = ruleOfDepth(depth - 1);
-  const parts = z.array(inner).min(1).max(LIMITS.ruleConditions);
-  return z.union([
-    zCondition,
-    z.strictObject({ all: parts }),
-    z.strictObject({ any: parts }),
-    z.strictObject({ not: inner }),
-  ]);
+  return depth === 1 ? zCondition : z.union([zCondition, ...combinationsOf(ruleOfDepth(depth - 1))]);
 }
 
-export const zCollectionRule = ruleOfDepth(LIMITS.ruleDepth).refine(
+function combinationsOf(inner: z.ZodType): z.ZodType[] {
+  const parts = z.array(inner).min(1).max(LIMITS.ruleConditions);
+  return [z.strictObject({ all: parts }), z.strictObject({ any: parts }), z.strictObject({ not: inner })];
+}
+
+export const zCollectionRule = documentedAs(ruleOfDepth(LIMITS.ruleDepth), schemaRef('Rule')).refine(
   (rule) => conditionsOf(rule as CollectionRule).length <= LIMITS.ruleConditions,
   `a rule can have at most ${LIMITS.ruleConditions} conditions`,
 ) as z.ZodType<CollectionRule>;
+
+/** Describes rules for the OpenAPI document, where they are recursive so that each level has the same types. */
+export function ruleSchemas(): Record<string, JsonSchema> {
+  return {
+    Rule: {
+      description: `A membership rule, with at most ${LIMITS.ruleDepth} levels and ${LIMITS.ruleConditions} conditions.`,
+      ...jsonSchemaOf(z.union([...zCondition.options, ...combinationsOf(zCollectionRule)])),
+    },
+    UnknownRule: { type: 'object', description: 'A membership rule in a form that a later release adds.' },
+  };
+}
 
 /** Whether a rule has `not` or a comparison, which releases before 0.4.0 cannot read. */
 export function usesNewerOperators(rule: CollectionRule): boolean {

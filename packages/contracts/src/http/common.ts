@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { zErrorDetails } from '../error-reasons.ts';
 import { ERROR_CODES } from '../errors.ts';
+import { documentedAs } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 
 /** Decides whether a field's value must never be shown or recorded. */
@@ -66,11 +67,14 @@ export const zProblem = z.strictObject({
 });
 export type Problem = z.infer<typeof zProblem>;
 
-/** An RFC 3339 time in UTC with milliseconds. A date such as February 30 is rejected rather than rolled over. */
-export const zTime = z
+/** A `zTime` that serves as an ID. It has no `format`, because clients must send it back exactly as they got it. */
+export const zTimeId = z
   .string()
   .regex(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/u, 'must be an RFC 3339 time in UTC')
   .refine((text) => isTime(text), 'there is no such time');
+
+/** An RFC 3339 time in UTC with milliseconds. A date such as February 30 is rejected rather than rolled over. */
+export const zTime = zTimeId.meta({ format: 'date-time' });
 
 function isTime(text: string): boolean {
   const ms = Date.parse(text);
@@ -88,7 +92,8 @@ const NO_TIME = 'must be an RFC 3339 time such as 2026-01-31T12:00:00Z';
 export const zTimeInput = z
   .string(NO_TIME)
   .regex(RFC_3339, { error: NO_TIME, abort: true })
-  .refine((text) => isTime(`${text.slice(0, 10)}T00:00:00.000Z`), 'there is no such time');
+  .refine((text) => isTime(`${text.slice(0, 10)}T00:00:00.000Z`), 'there is no such time')
+  .meta({ format: 'date-time' });
 
 /** Where the next page begins; opaque to clients. */
 export const zCursor = z.string().min(1, 'cursor is empty').max(1024, 'cursor is too long');
@@ -96,10 +101,10 @@ export const zCursor = z.string().min(1, 'cursor is empty').max(1024, 'cursor is
 const limitText = `must be 1–${LIMITS.pageRows}`;
 export const zPageLimit = int({ min: 1, max: LIMITS.pageRows });
 /** Like `zPageLimit`, for a query string. */
-export const zPageLimitText = z
+export const zPageLimitText = documentedAs(z
   .string()
   .regex(/^[1-9][0-9]{0,3}$/u, { error: limitText, abort: true })
-  .refine((text) => Number(text) <= LIMITS.pageRows, limitText);
+  .refine((text) => Number(text) <= LIMITS.pageRows, limitText), { type: 'integer', minimum: 1, maximum: LIMITS.pageRows });
 
 export const zPageQuery = z.strictObject({ limit: zPageLimitText.optional(), cursor: zCursor.optional() });
 

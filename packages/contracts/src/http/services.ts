@@ -3,6 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { UNSET_ATTRIBUTE, zServiceEventType } from '../events/service-events.ts';
 import { zPlatformTrust } from '../identity/host-keys.ts';
 import { zServiceName } from '../identity/workload.ts';
+import { documentedAs, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { pageOf, secretField, zPageQuery, zTimeInput, zWarnings } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
@@ -207,7 +208,7 @@ export const SERVICE_OPERATIONS = [
     permission: 'event:publish',
     scope: 'none',
     body: zEventPublish,
-    answer: z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]),
+    answer: documentedAs(z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]), schemaRef('PublishResult')),
     status: 201,
     otherStatus: 200,
     fields: {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zEventPattern } from '../events/patterns.ts';
+import { documentedAs, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { operation } from './operation.ts';
@@ -34,7 +35,7 @@ const zSubscriptionState = zSubscription.extend({
 });
 
 /** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
-const zEvent = secretField(zValue);
+const zEvent = secretField(documentedAs(zValue, schemaRef('Event')));
 const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
 /** `reason` says why the last attempt failed. Dead letters from earlier releases have neither field. */
 const zDeadEvent = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });

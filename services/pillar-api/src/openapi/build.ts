@@ -1,6 +1,9 @@
 import {
   fieldText,
   hasOutcome,
+  jsonSchemaOf,
+  ruleSchemas,
+  schemaRef,
   OPERATIONS,
   type Operation,
   PROBLEM_MEDIA_TYPE,
@@ -9,7 +12,10 @@ import {
   zProposalView,
   zWriteOutcome,
 } from '@colonnade/contracts';
-import { z } from 'zod';
+import { eventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './events.ts';
+import { SCHEMA_NAMES } from './names.ts';
+import { BYTES, querySchemaOf, responseSchemaOf } from './schemas.ts';
+import { shareSchemas } from './share.ts';
 import { linksOf, operationIdOf } from './links.ts';
 
 type Json = Record<string, unknown>;
@@ -19,6 +25,11 @@ type Json = Record<string, unknown>;
  * drift from them.
  */
 export function buildOpenApi(): Json {
+  return shareSchemas(buildInlineOpenApi(), SCHEMA_NAMES);
+}
+
+/** Builds the document with each operation's schemas spelled out in place. */
+export function buildInlineOpenApi(): Json {
   const paths: Record<string, Json> = {};
   for (const operation of OPERATIONS as readonly Operation[]) {
     const path = operation.path.replace(/:(\w+)/gu, '{$1}');
@@ -38,11 +49,14 @@ export function buildOpenApi(): Json {
     },
     security: [{ bearer: [] }],
     paths,
+    webhooks: WEBHOOKS,
     components: {
       schemas: {
         Problem: responseSchemaOf(zProblem),
         Proposal: responseSchemaOf(zProposalView),
         WriteOutcome: responseSchemaOf(zWriteOutcome),
+...ruleSchemas(),
+...eventSchemas(),
       },
       headers: HEADERS,
       securitySchemes: {
@@ -81,10 +95,10 @@ const HEADERS = {
 const PROPOSED = {
   description: 'Nothing was written: the change is now a proposal awaiting approval',
   headers: headerRefs('Audit-ID', 'RateLimit-Remaining'),
-  content: { 'application/json': { schema: { $ref: '#/components/schemas/Proposal' } } },
+  content: { 'application/json': { schema: schemaRef('Proposal') } },
 };
 
-const OUTCOME_FIELD = { outcome: { $ref: '#/components/schemas/WriteOutcome' } };
+const OUTCOME_FIELD = { outcome: { ...schemaRef('WriteOutcome'), description: 'Only after a write with `Prefer: outcome`.' } };
 
 const ONLY_OUTCOME = {
   description: 'Done, for a request with `Prefer: outcome`',
@@ -111,7 +125,7 @@ function describe(operation: Operation): Json {
       default: {
         description: 'A problem',
         headers: headerRefs('Audit-ID', 'Retry-After'),
-        content: { [PROBLEM_MEDIA_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
+        content: { [PROBLEM_MEDIA_TYPE]: { schema: schemaRef('Problem') } },
       },
     },
   };
@@ -132,7 +146,6 @@ function describeRights({ permission, scope, floor, idempotency }: Operation): s
 
 function parametersOf(operation: Operation): Json[] {
   const { path, query, idempotency, answers, example = {} } = operation;
-  const sampleOf = (text: string | undefined) => (text === undefined ? {} : { example: shownSample(text) });
   const inPath = [...path.matchAll(/:(\w+)/gu)].map(([, name = '']) => ({
     name,
     in: 'path',
@@ -140,7 +153,7 @@ function parametersOf(operation: Operation): Json[] {
     schema: { type: 'string', minLength: 1 },
     ...sampleOf(example.params?.[name]),
   }));
-  const { properties = {}, required } = schemaOf(query) as {
+  const { properties = {}, required } = querySchemaOf(query) as {
     properties?: Record<string, Json>;
     required?: string[];
   };
@@ -150,10 +163,11 @@ function parametersOf(operation: Operation): Json[] {
     required: required?.includes(name) === true,
     schema,
     description: fieldText(operation, name),
-    ...sampleOf(example.query?.[name]),
+    ...sampleOf(example.query?.[name], schema),
   }));
   const headers = [
     conditionsOf(operation),
+    isPublish(operation) ? PUBLISH_HEADERS : [],
     operation.method !== 'GET' && operation.floor
       ? header(
           'Colonnade-Reason',
@@ -179,6 +193,16 @@ function parametersOf(operation: Operation): Json[] {
   return [...inPath, ...inQuery, ...headers.flat()];
 }
 
+function sampleOf(text: string | undefined, { type }: Json = {}): Json {
+  if (text === undefined) return {};
+  const shown = shownSample(text);
+  return { example: type === 'integer' || type === 'boolean' ? JSON.parse(shown) : shown };
+}
+
+function isPublish({ name }: Operation): boolean {
+  return name === 'POST /events';
+}
+
 function conditionsOf(operation: Operation): Json[] {
   if (!requiresIfMatch(operation))
     return Object.entries(operation.conditions ?? {}).map(([name, when]) => header(name, when));
@@ -191,12 +215,13 @@ function header(name: string, description: string): Json {
 
 function requestBodyOf(operation: Operation): Json {
   const { body, example } = operation;
-  const schema = withTexts(operation, schemaOf(body));
+  const schema = withTexts(operation, jsonSchemaOf(body));
   if (isNothing(schema)) return {};
   const required = !body.safeParse(undefined).success;
   const shown = example?.body === undefined ? undefined : fillBody(example.body, shownInBody);
   const sample = shown === undefined ? {} : { example: shown };
-  return { requestBody: { required, content: { 'application/json': { schema, ...sample } } } };
+  const content = { 'application/json': { schema, ...sample }, ...(isPublish(operation) && PUBLISH_MODES) };
+  return { requestBody: { required, content } };
 }
 
 /** Adds a description to each field of a schema. */
@@ -210,13 +235,13 @@ function withTexts(operation: Operation, schema: Json): Json {
   return { ...schema, properties: Object.fromEntries(described) };
 }
 
-/** Describes a streamed body as plain text. docs/pillars/import-export.md documents its records. */
+/** Describes a streamed body as a file. docs/pillars/import-export.md documents its records. */
 function streamOf(mediaTypes: readonly string[]): Json {
-  return { requestBody: { required: true, content: textOf(mediaTypes) } };
+  return { requestBody: { required: true, content: fileOf(mediaTypes) } };
 }
 
-function textOf(mediaTypes: readonly string[]): Json {
-  return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: { type: 'string' } }]));
+function fileOf(mediaTypes: readonly string[]): Json {
+  return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: BYTES }]));
 }
 
 /** OpenAPI 3.1 cannot describe the items of a stream, so use the extension that became `itemSchema` in 3.2. */
@@ -239,7 +264,7 @@ function answerOf(operation: Operation, description: string): Json {
   const emergency = operation.reviewable ? (['Colonnade-Emergency'] as const) : [];
   const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining', ...emergency);
   if (events !== undefined) return { description, headers, content: eventStreamOf(events) };
-  if (answers !== undefined) return { description, headers, content: textOf(answers) };
+  if (answers !== undefined) return { description, headers, content: fileOf(answers) };
   if (isNothing(schema)) return { description, headers };
   const links = linksOf(operation);
   if (hasOutcome(operation)) schema.properties = { ...(schema.properties as Json), ...OUTCOME_FIELD };
@@ -257,55 +282,6 @@ function headerRefs(...names: readonly (keyof typeof HEADERS)[]): Json {
 
 function isNothing(schema: Json): boolean {
   return schema.type === 'object' && Object.keys((schema.properties ?? {}) as object).length === 0;
-}
-
-/** Converts a schema to its wire form: `int()` becomes a bounded JSON integer, and a pillar value can be anything. */
-function schemaOf(schema: z.ZodType, adjust?: (part: Json) => void): Json {
-  const { $schema: _, ...rest } = z.toJSONSchema(schema, {
-    target: 'draft-2020-12',
-    io: 'input',
-    unrepresentable: 'any',
-    override: ({ zodSchema, jsonSchema }) => {
-      adjust?.(jsonSchema);
-      if (zodSchema._zod.def.type !== 'bigint') return;
-      const { minimum, maximum } = zodSchema._zod.bag as { minimum?: bigint; maximum?: bigint };
-      jsonSchema.type = 'integer';
-      if (minimum !== undefined) jsonSchema.minimum = Number(minimum);
-      if (maximum !== undefined) jsonSchema.maximum = Number(maximum);
-    },
-  });
-  return rest as Json;
-}
-
-/** Like `schemaOf`, but open-ended, so that generated clients accept the fields and values that later releases add. */
-function responseSchemaOf(schema: z.ZodType): Json {
-  const result = schemaOf(schema, (part) => {
-    if (part.additionalProperties === false) delete part.additionalProperties;
-    // Open alternatives can overlap, which `oneOf` forbids.
-    if (part.oneOf !== undefined) part.anyOf = part.oneOf;
-    delete part.oneOf;
-    if (part.enum === undefined || part.type !== 'string') return;
-    part.anyOf = [{ type: 'string', enum: part.enum }, { type: 'string' }];
-    delete part.enum;
-    delete part.type;
-  });
-  openConstants(result);
-  return result;
-}
-
-/** Opens the sets that are written with `const`. Alternatives keep their kinds, and gain one for any other kind. */
-function openConstants(part: Json, isAlternative = false): void {
-  const constantsOf = ({ properties = {} }: Json) =>
-    Object.entries(properties as Record<string, Json>).filter(([, field]) => typeof field.const === 'string');
-  const { anyOf = [], ...others } = part as Json & { anyOf?: Json[] };
-  for (const one of anyOf) openConstants(one, true);
-  for (const member of Object.values(others))
-    if (typeof member === 'object' && member !== null) openConstants(member as Json);
-  const [key] = anyOf.flatMap(constantsOf)[0] ?? [];
-  if (key !== undefined)
-    anyOf.push({ type: 'object', properties: { [key]: { type: 'string' } }, required: [key] });
-  for (const [name, { const: value, type, ...rest }] of isAlternative ? [] : constantsOf(part))
-    (part.properties as Json)[name] = { ...rest, anyOf: [{ type, enum: [value] }, { type }] };
 }
 
 /** Replaces each `$name` placeholder in a body with the result of `lookUp`. */

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
-import { ColonnadeError } from '@colonnade/contracts';
+import { CLOUD_EVENT_MEDIA_TYPES, ColonnadeError } from '@colonnade/contracts';
 import {
   isMapping,
   jsonOfParts,
@@ -13,8 +13,7 @@ import {
 } from '@colonnade/value';
 import { isJsonBody, parseBody } from '../http/body.ts';
 
-const STRUCTURED = 'application/cloudevents+json';
-const BATCHED = 'application/cloudevents-batch+json';
+const { structured: STRUCTURED, batched: BATCHED } = CLOUD_EVENT_MEDIA_TYPES;
 
 /**
  * Parses a request in any mode of the CloudEvents HTTP binding, or as plain JSON. `orderedText` will write each event's

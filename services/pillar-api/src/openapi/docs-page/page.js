@@ -44,7 +44,7 @@ function sample(schema = {}, known = {}) {
 /** Never reuses the request's `value`, because responses mask secrets. */
 function sampleField(name, schema, known) {
   if (name === 'next_cursor') return null;
-  if (name.endsWith('_at')) return '2026-01-31T12:00:00.000Z';
+  if (name.endsWith('_at') || schema.format === 'date-time') return '2026-01-31T12:00:00.000Z';
   const isRepeated = name !== 'value' && typeof known[name] === schema.type;
   return isRepeated ? known[name] : sample(schema);
 }
@@ -128,8 +128,20 @@ function operation(method, path, it) {
   return Object.assign(made, { id: it.operationId });
 }
 
+/** Replaces references with their schemas. A schema that contains itself is expanded only once. */
+function expand(part, schemas, within = []) {
+  if (typeof part !== 'object' || part === null) return part;
+  if (Array.isArray(part)) return part.map((one) => expand(one, schemas, within));
+  const { $ref, ...rest } = part;
+  const name = $ref?.split('#/components/schemas/')[1];
+  if (within.includes(name)) return { type: 'object' };
+  if (name !== undefined) return expand({ ...schemas[name], ...rest }, schemas, [...within, name]);
+  return Object.fromEntries(Object.entries(part).map(([key, one]) => [key, expand(one, schemas, within)]));
+}
+
 const answer = await fetch('openapi.json');
 const api = await answer.json();
+api.paths = expand(api.paths, api.components.schemas);
 document.querySelector('#about').append(...prose(api.info.description));
 const groups = Map.groupBy(
   Object.entries(api.paths).flatMap(([path, methods]) =>

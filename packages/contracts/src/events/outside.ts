@@ -1,0 +1,67 @@
+// Describes the events that outside services send and receive, for both the OpenAPI and the AsyncAPI document.
+import { LIMITS } from '../limits.ts';
+
+export const CLOUD_EVENT_MEDIA_TYPES = {
+  structured: 'application/cloudevents+json',
+  batched: 'application/cloudevents-batch+json',
+} as const;
+
+const text = (description: string) => ({ type: 'string', description });
+
+/** Events are passed on byte for byte, so no zod schema validates them on the way out. */
+export const DELIVERED_EVENT = {
+  type: 'object',
+  description: 'A CloudEvent as a subscriber receives it. Other fields are extensions, such as `traceparent`.',
+  properties: {
+    specversion: text('`1.0`'),
+    id: text('Together with `source`, identifies the event across deliveries.'),
+    source: text("`urn:colonnade:service:NAME` for a service's event, then `#` and its own source, if any."),
+    type: text('Such as `order.placed` or `colonnade.pillar.created.v1`.'),
+    subject: text('The thing that the event is about.'),
+    time: { ...text('When the event happened.'), format: 'date-time' },
+    datacontenttype: text('The media type of the data.'),
+    data: { description: 'Any JSON value, depending on `type`.' },
+    data_base64: text('Binary data, instead of `data`.'),
+    clock: text("Orders the estate's changes. It is `0` or absent for other events."),
+    incarnation: text("For a service's event, the enrollment ID of the host that published it."),
+  },
+  required: ['specversion', 'id', 'source', 'type', 'time'],
+  additionalProperties: true,
+};
+
+export const TRACE_HEADERS = {
+  traceparent: text('The W3C trace that the event belongs to.'),
+  tracestate: text('The vendor data that goes with `traceparent`.'),
+};
+
+export const BINARY_MODE_HEADERS = {
+  type: 'object',
+  properties: {
+    'ce-specversion': text("`1.0` selects binary mode, in which the body is the event's data, of any media type."),
+    'ce-id': text("The event's `id`. Required in binary mode."),
+    'ce-source': text("The event's `source`. Required in binary mode."),
+    'ce-type': text("The event's `type`. Required in binary mode."),
+    'ce-subject': text("The event's `subject` in binary mode."),
+    'ce-time': text("The event's `time` in binary mode."),
+    ...TRACE_HEADERS,
+  },
+  required: ['ce-specversion', 'ce-id', 'ce-source', 'ce-type'],
+};
+
+export const WEBHOOK = {
+  summary: "Colonnade posts each event to the subscription's webhook",
+  description:
+    'Verify the request with a Standard Webhooks library and the secret from `colonnade subscription secret`. ' +
+    `A 2xx response within ${LIMITS.webhookAnswerMs / 1000} seconds acknowledges the event, and anything else counts as a failed attempt. ` +
+    `A 410, or a failure with \`Retry-After\`, also pauses all requests for up to ${LIMITS.webhookPauseMs / 60_000} minutes.`,
+  headers: {
+    type: 'object',
+    properties: {
+      'webhook-id': text('The same for every attempt to deliver one event.'),
+      'webhook-timestamp': text('The time of this attempt, in seconds since 1970.'),
+      'webhook-signature': text('`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64.'),
+      ...TRACE_HEADERS,
+    },
+    required: ['webhook-id', 'webhook-timestamp', 'webhook-signature'],
+  },
+};

@@ -1,0 +1,57 @@
+// Describes the CloudEvents modes of `POST /events`, and the request that a webhook gets.
+import {
+  BINARY_MODE_HEADERS, CLOUD_EVENT_MEDIA_TYPES, DELIVERED_EVENT, type JsonSchema, jsonSchemaOf, LIMITS, schemaRef, WEBHOOK, zCloudEventPublish, zEventPublished,
+} from '@colonnade/contracts';
+import { BYTES, responseSchemaOf } from './schemas.ts';
+
+export const PUBLISH_HEADERS = headerParametersOf(BINARY_MODE_HEADERS.properties, []);
+
+export const PUBLISH_MODES = {
+  [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('CloudEvent') },
+  // Given a bare array here, openapi-python-client generates code that fails in every mode. It skips this `allOf`.
+  [CLOUD_EVENT_MEDIA_TYPES.batched]: {
+    schema: { allOf: [schemaRef('CloudEventBatch'), { maxItems: LIMITS.eventsPerRequest }] },
+  },
+  'application/octet-stream': { schema: BYTES },
+};
+
+export const WEBHOOKS = {
+  event: {
+    post: {
+      operationId: 'receiveEvent',
+      summary: WEBHOOK.summary,
+      description: WEBHOOK.description,
+      security: [],
+      parameters: headerParametersOf(WEBHOOK.headers.properties, WEBHOOK.headers.required),
+      requestBody: { required: true, content: { [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('Event') } } },
+      responses: {
+        '2XX': { description: 'Acknowledges the event' },
+        default: { description: 'Counts as a failed attempt' },
+      },
+    },
+  },
+};
+
+export function eventSchemas(): Record<string, JsonSchema> {
+  const published = responseSchemaOf(zEventPublished);
+  return {
+    Event: DELIVERED_EVENT,
+    CloudEvent: jsonSchemaOf(zCloudEventPublish),
+    CloudEventBatch: { type: 'array', items: schemaRef('CloudEvent') },
+    PublishedEvent: published,
+    // With a union, every caller would have to rule out a batch before it could read `duplicate`.
+    PublishResult: {
+      type: 'object',
+      description: 'Has `id` and `duplicate` for one event, or `items` for a batch.',
+      properties: { ...(published.properties as object), items: { type: 'array', items: schemaRef('PublishedEvent') } },
+      if: { required: ['items'] },
+      else: { required: published.required },
+    },
+  };
+}
+
+function headerParametersOf(headers: Record<string, JsonSchema>, required: readonly string[]): JsonSchema[] {
+  return Object.entries(headers).map(([name, { description, ...schema }]) => ({
+    name, in: 'header', required: required.includes(name), description, schema,
+  }));
+}

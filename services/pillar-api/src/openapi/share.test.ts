@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { pageOf, schemaRef } from '@colonnade/contracts';
+import { z } from 'zod';
+import { type ApiDocument, findSchema } from './places.ts';
+import { responseSchemaOf } from './schemas.ts';
+import { shareSchemas } from './share.ts';
+
+const zHost = z.strictObject({ id: z.string(), name: z.string() });
+
+/** Adds a route next to one that returns a `Host`. */
+function addRoute(answer: z.ZodType, place = 'GET /host') {
+  const route = (schema: z.ZodType) => ({
+    get: { responses: { 200: { content: { 'application/json': { schema: responseSchemaOf(schema) } } } } },
+  });
+  const inline = { paths: { '/new': route(answer), '/host': route(zHost) }, components: { schemas: {} } };
+  const shared = shareSchemas(inline, { Host: place }) as ApiDocument;
+  return { added: findSchema(shared, new Map(), 'GET /new'), host: shared.components.schemas.Host };
+}
+
+test('a new route gets the names of the records that it returns', () => {
+  assert.deepEqual(addRoute(zHost).added, schemaRef('Host'));
+  assert.deepEqual(addRoute(pageOf(zHost)).added, schemaRef('HostPage'));
+  assert.deepEqual(addRoute(z.object({ best: zHost })).added?.properties, { best: schemaRef('Host') });
+});
+
+test('an optional field of one response joins the record', () => {
+  const noted = zHost.extend({ note: z.string().optional() });
+  assert.deepEqual(addRoute(noted), { added: schemaRef('Host'), host: responseSchemaOf(noted) });
+});
+
+test('a response with another required field, or a field of another type, stays inline', () => {
+  for (const other of [zHost.extend({ note: z.string() }), zHost.extend({ name: z.boolean() })])
+    assert.deepEqual(addRoute(other), { added: responseSchemaOf(other), host: responseSchemaOf(zHost) });
+});
+
+test('a name whose place is gone is reported', () => {
+  assert.throws(() => addRoute(zHost, 'GET /host > owner'), /no schema at "GET \/host > owner"/u);
+});
