@@ -8,7 +8,10 @@ import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers
  * @returns the path of their `node_modules`
  */
 export async function ensureNpmPackages(name: string, pins: readonly string[]): Promise<string> {
-  const target = path.join(toolsCache(process.env), `npm-${name}-${hash('sha256', pins.join()).slice(0, 16)}`);
+  const target = path.join(
+    toolsCache(process.env),
+    `npm-${name}-${hash('sha256', pins.join()).slice(0, 16)}`,
+  );
   await installOnce(target, async (partial) => {
     const flags = ['--prefix', partial, '--ignore-scripts', '--no-audit', '--no-fund'];
     await runCommand('npm', ['install', ...flags, ...pins], { cwd: partial, env: process.env });

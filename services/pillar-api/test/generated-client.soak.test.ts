@@ -30,7 +30,11 @@ test('a generated Python client has every operation, creates a pillar, and publi
   const models = await countModules(path.join(dir, 'colonnade_client/models'));
   t.diagnostic(`${models} models`);
   assert.ok(models <= MOST_MODELS, `${models} models: name the repeated ones in src/openapi/names.ts`);
-  assert.equal(await countModules(path.join(dir, 'colonnade_client/api')), OPERATIONS.length, stdout + stderr);
+  assert.equal(
+    await countModules(path.join(dir, 'colonnade_client/api')),
+    OPERATIONS.length,
+    stdout + stderr,
+  );
 
   await copyFile(new URL('generated-client/program.py', import.meta.url), path.join(dir, 'program.py'));
   await run(python, '-m', 'mypy', '--strict', '--follow-imports=silent', 'program.py');

@@ -4,9 +4,19 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { zCloudEventPublish, zEventPublish, zEventPublished } from '../http/services.ts';
 import { jsonSchemaOf, schemaRef } from '../json-schema.ts';
-import { BINARY_MODE_HEADERS, CLOUD_EVENT_MEDIA_TYPES, DELIVERED_EVENT, TRACE_HEADERS, WEBHOOK } from './outside.ts';
+import {
+  BINARY_MODE_HEADERS,
+  CLOUD_EVENT_MEDIA_TYPES,
+  DELIVERED_EVENT,
+  TRACE_HEADERS,
+  WEBHOOK,
+} from './outside.ts';
 
-const zStored = z.object({ stream: z.string(), seq: int({ min: 0 }), ...zEventPublished.omit({ id: true }).shape });
+const zStored = z.object({
+  stream: z.string(),
+  seq: int({ min: 0 }),
+  ...zEventPublished.omit({ id: true }).shape,
+});
 const zStatus = int({ min: 400, max: 599 });
 const zRefused = z.object({ error: z.object({ code: zStatus, err_code: zStatus, description: z.string() }) });
 const zPull = z.object({
@@ -19,7 +29,8 @@ const servers = {
   exchange: {
     host: '{address}',
     protocol: 'nats',
-    description: 'The NATS server for outside services. Set the inbox prefix to `_INBOX.NAME`, or no reply arrives.',
+    description:
+      'The NATS server for outside services. Set the inbox prefix to `_INBOX.NAME`, or no reply arrives.',
     variables: { address: { description: 'The host and port in `COLONNADE_EXCHANGE_URL`.' } },
     security: [{ type: 'userPassword', description: "The service's name and its key." }],
   },
@@ -48,8 +59,15 @@ const channels = {
     ...perService,
     messages: {
       short: { headers, payload: schemaRef('EventPublish') },
-      structured: { contentType: CLOUD_EVENT_MEDIA_TYPES.structured, headers, payload: schemaRef('CloudEvent') },
-      binary: { headers: BINARY_MODE_HEADERS, payload: { description: "The event's data, of any media type." } },
+      structured: {
+        contentType: CLOUD_EVENT_MEDIA_TYPES.structured,
+        headers,
+        payload: schemaRef('CloudEvent'),
+      },
+      binary: {
+        headers: BINARY_MODE_HEADERS,
+        payload: { description: "The event's data, of any media type." },
+      },
     },
   },
   'publish-reply': {
@@ -73,7 +91,9 @@ const channels = {
     address: null,
     description: "The event's reply subject, which begins with `$JS.ACK.INBOX_NAME.NAME`.",
     ...onExchange,
-    messages: { ack: { contentType: 'text/plain', payload: { type: 'string', examples: ['+ACK', '-NAK', '+TERM'] } } },
+    messages: {
+      ack: { contentType: 'text/plain', payload: { type: 'string', examples: ['+ACK', '-NAK', '+TERM'] } },
+    },
   },
   webhook: {
     address: null,
@@ -104,7 +124,8 @@ const operations = {
     action: 'send',
     ...on('inbox'),
     summary: 'Colonnade delivers an event from the inbox',
-    description: '`+ACK` acknowledges it, and `+TERM` drops it. Otherwise it is retried until it becomes a dead letter.',
+    description:
+      '`+ACK` acknowledges it, and `+TERM` drops it. Otherwise it is retried until it becomes a dead letter.',
     reply: on('inbox-ack'),
   },
   webhook: {

@@ -11,7 +11,8 @@ const text = (description: string) => ({ type: 'string', description });
 /** Events are passed on byte for byte, so no zod schema validates them on the way out. */
 export const DELIVERED_EVENT = {
   type: 'object',
-  description: 'A CloudEvent as a subscriber receives it. Other fields are extensions, such as `traceparent`.',
+  description:
+    'A CloudEvent as a subscriber receives it. Other fields are extensions, such as `traceparent`.',
   properties: {
     specversion: text('`1.0`'),
     id: text('Together with `source`, identifies the event across deliveries.'),
@@ -37,7 +38,9 @@ export const TRACE_HEADERS = {
 export const BINARY_MODE_HEADERS = {
   type: 'object',
   properties: {
-    'ce-specversion': text("`1.0` selects binary mode, in which the body is the event's data, of any media type."),
+    'ce-specversion': text(
+      "`1.0` selects binary mode, in which the body is the event's data, of any media type.",
+    ),
     'ce-id': text("The event's `id`. Required in binary mode."),
     'ce-source': text("The event's `source`. Required in binary mode."),
     'ce-type': text("The event's `type`. Required in binary mode."),

@@ -101,10 +101,13 @@ export const zCursor = z.string().min(1, 'cursor is empty').max(1024, 'cursor is
 const limitText = `must be 1–${LIMITS.pageRows}`;
 export const zPageLimit = int({ min: 1, max: LIMITS.pageRows });
 /** Like `zPageLimit`, for a query string. */
-export const zPageLimitText = documentedAs(z
-  .string()
-  .regex(/^[1-9][0-9]{0,3}$/u, { error: limitText, abort: true })
-  .refine((text) => Number(text) <= LIMITS.pageRows, limitText), { type: 'integer', minimum: 1, maximum: LIMITS.pageRows });
+export const zPageLimitText = documentedAs(
+  z
+    .string()
+    .regex(/^[1-9][0-9]{0,3}$/u, { error: limitText, abort: true })
+    .refine((text) => Number(text) <= LIMITS.pageRows, limitText),
+  { type: 'integer', minimum: 1, maximum: LIMITS.pageRows },
+);
 
 export const zPageQuery = z.strictObject({ limit: zPageLimitText.optional(), cursor: zCursor.optional() });
 

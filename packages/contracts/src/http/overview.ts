@@ -59,7 +59,13 @@ const zHealthReport = z.strictObject({
   /** The status of each IngressTLS. Absent unless tls-rotator answers, and before 0.5.0. */
   rotations: z.array(zTlsReport).optional(),
   /** One entry for each process. */
-  services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string().meta({ format: 'date-time' }) })),
+  services: z.array(
+    z.strictObject({
+      name: z.string(),
+      version: z.string(),
+      started_at: z.string().meta({ format: 'date-time' }),
+    }),
+  ),
   /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */
   processes: z
     .array(

@@ -208,7 +208,10 @@ export const SERVICE_OPERATIONS = [
     permission: 'event:publish',
     scope: 'none',
     body: zEventPublish,
-    answer: documentedAs(z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]), schemaRef('PublishResult')),
+    answer: documentedAs(
+      z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]),
+      schemaRef('PublishResult'),
+    ),
     status: 201,
     otherStatus: 200,
     fields: {

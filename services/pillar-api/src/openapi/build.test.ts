@@ -15,6 +15,7 @@ test('reads, writes and lists of a record share its name', () => {
   const places = {
     Pillar: ['POST /pillars', 'GET /pillars/:pid', 'POST /pillars/:pid/restore', 'PillarPage > items'],
     Minion: ['PUT /masters/:master/minions/:id', 'GET /masters/:master/minions/:id', 'MinionPage > items'],
+    MinionPage: ['GET /minions', 'GET /masters/:master/minions'],
     Task: ['POST /tasks/:task_id/state', 'TaskPage > items'],
     Event: ['Delivery > event', 'DeadLetter > event', 'StoredEvent > event'],
     Rule: ['PUT /collections/:id/rule body', 'RuleNot > not', 'RuleAll > all'],
@@ -38,7 +39,8 @@ test('integers have the bounds that the server enforces', () => {
 test("times have a format, but a generation's ID doesn't, because clients would rewrite it", () => {
   for (const place of ['Pillar > created_at', 'Task > ended_at', 'Event > time', 'GET /events ?since'])
     assert.partialDeepStrictEqual(at(place), { format: 'date-time' }, place);
-  for (const place of ['Generation > id', 'GenerationProgress > last']) assert.ok(!('format' in at(place)), place);
+  for (const place of ['Generation > id', 'GenerationProgress > last'])
+    assert.ok(!('format' in at(place)), place);
 });
 
 test('the result of a publish is either for one event or for a batch', () => {

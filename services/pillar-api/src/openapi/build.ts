@@ -2,21 +2,21 @@ import {
   fieldText,
   hasOutcome,
   jsonSchemaOf,
-  ruleSchemas,
-  schemaRef,
   OPERATIONS,
   type Operation,
   PROBLEM_MEDIA_TYPE,
   requiresIfMatch,
+  ruleSchemas,
+  schemaRef,
   zProblem,
   zProposalView,
   zWriteOutcome,
 } from '@colonnade/contracts';
 import { eventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './events.ts';
+import { linksOf, operationIdOf } from './links.ts';
 import { SCHEMA_NAMES } from './names.ts';
 import { BYTES, querySchemaOf, responseSchemaOf } from './schemas.ts';
 import { shareSchemas } from './share.ts';
-import { linksOf, operationIdOf } from './links.ts';
 
 type Json = Record<string, unknown>;
 
@@ -55,8 +55,8 @@ export function buildInlineOpenApi(): Json {
         Problem: responseSchemaOf(zProblem),
         Proposal: responseSchemaOf(zProposalView),
         WriteOutcome: responseSchemaOf(zWriteOutcome),
-...ruleSchemas(),
-...eventSchemas(),
+        ...ruleSchemas(),
+        ...eventSchemas(),
       },
       headers: HEADERS,
       securitySchemes: {
@@ -98,7 +98,9 @@ const PROPOSED = {
   content: { 'application/json': { schema: schemaRef('Proposal') } },
 };
 
-const OUTCOME_FIELD = { outcome: { ...schemaRef('WriteOutcome'), description: 'Only after a write with `Prefer: outcome`.' } };
+const OUTCOME_FIELD = {
+  outcome: { ...schemaRef('WriteOutcome'), description: 'Only after a write with `Prefer: outcome`.' },
+};
 
 const ONLY_OUTCOME = {
   description: 'Done, for a request with `Prefer: outcome`',

@@ -1,6 +1,15 @@
 // Describes the CloudEvents modes of `POST /events`, and the request that a webhook gets.
 import {
-  BINARY_MODE_HEADERS, CLOUD_EVENT_MEDIA_TYPES, DELIVERED_EVENT, type JsonSchema, jsonSchemaOf, LIMITS, schemaRef, WEBHOOK, zCloudEventPublish, zEventPublished,
+  BINARY_MODE_HEADERS,
+  CLOUD_EVENT_MEDIA_TYPES,
+  DELIVERED_EVENT,
+  type JsonSchema,
+  jsonSchemaOf,
+  LIMITS,
+  schemaRef,
+  WEBHOOK,
+  zCloudEventPublish,
+  zEventPublished,
 } from '@colonnade/contracts';
 import { BYTES, responseSchemaOf } from './schemas.ts';
 
@@ -23,7 +32,10 @@ export const WEBHOOKS = {
       description: WEBHOOK.description,
       security: [],
       parameters: headerParametersOf(WEBHOOK.headers.properties, WEBHOOK.headers.required),
-      requestBody: { required: true, content: { [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('Event') } } },
+      requestBody: {
+        required: true,
+        content: { [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('Event') } },
+      },
       responses: {
         '2XX': { description: 'Acknowledges the event' },
         default: { description: 'Counts as a failed attempt' },
@@ -43,7 +55,10 @@ export function eventSchemas(): Record<string, JsonSchema> {
     PublishResult: {
       type: 'object',
       description: 'Has `id` and `duplicate` for one event, or `items` for a batch.',
-      properties: { ...(published.properties as object), items: { type: 'array', items: schemaRef('PublishedEvent') } },
+      properties: {
+        ...(published.properties as object),
+        items: { type: 'array', items: schemaRef('PublishedEvent') },
+      },
       if: { required: ['items'] },
       else: { required: published.required },
     },
@@ -52,6 +67,10 @@ export function eventSchemas(): Record<string, JsonSchema> {
 
 function headerParametersOf(headers: Record<string, JsonSchema>, required: readonly string[]): JsonSchema[] {
   return Object.entries(headers).map(([name, { description, ...schema }]) => ({
-    name, in: 'header', required: required.includes(name), description, schema,
+    name,
+    in: 'header',
+    required: required.includes(name),
+    description,
+    schema,
   }));
 }

@@ -77,7 +77,7 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   Master: 'GET /masters > items',
   UnknownMinionPolicy: 'Master > on_unknown_minion',
   ServeMode: 'Master > serve',
-  MasterCredential: 'GET /masters/:id > credentials',
+  Credential: 'GET /masters/:id > credentials',
   MasterCreate: 'POST /masters body',
   MasterCreated: 'POST /masters',
   MasterUpdate: 'PUT /masters/:id body',

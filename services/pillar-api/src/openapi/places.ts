@@ -27,7 +27,11 @@ export function jsonOf(body: Body | undefined): Schema | undefined {
 }
 
 /** Returns the schema at a place, such as `GET /keys > items` or `Pillar > tgt_type`, if there is one. */
-export function findSchema(document: ApiDocument, named: ReadonlyMap<string, Schema>, place: string): Schema | undefined {
+export function findSchema(
+  document: ApiDocument,
+  named: ReadonlyMap<string, Schema>,
+  place: string,
+): Schema | undefined {
   const [start = '', ...steps] = place.split(' > ');
   let schema = named.get(start) ?? findInOperation(document, start);
   for (const step of steps) schema = unwrap(schema?.properties?.[step] ?? findAlternative(schema, step));

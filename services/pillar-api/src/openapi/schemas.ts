@@ -33,7 +33,9 @@ export function responseSchemaOf(schema: z.ZodType): JsonSchema {
 /** Opens the sets that are written with `const`. Alternatives keep their kinds, and gain one for any other kind. */
 function openConstants(part: JsonSchema, isAlternative = false): void {
   const constantsOf = ({ properties = {} }: JsonSchema) =>
-    Object.entries(properties as Record<string, JsonSchema>).filter(([, field]) => typeof field.const === 'string');
+    Object.entries(properties as Record<string, JsonSchema>).filter(
+      ([, field]) => typeof field.const === 'string',
+    );
   const { anyOf = [], ...others } = part as JsonSchema & { anyOf?: JsonSchema[] };
   for (const one of anyOf) openConstants(one, true);
   for (const member of Object.values(others))
@@ -44,4 +46,3 @@ function openConstants(part: JsonSchema, isAlternative = false): void {
   for (const [name, { const: value, type, ...rest }] of isAlternative ? [] : constantsOf(part))
     (part.properties as JsonSchema)[name] = { ...rest, anyOf: [{ type, enum: [value] }, { type }] };
 }
-

@@ -6,13 +6,17 @@ import { type ApiDocument, findSchema, jsonOf, type Schema } from './places.ts';
  * @param places the place of each name; see names.ts
  * @throws Error if a place doesn't exist
  */
-export function shareSchemas(inline: object, places: Readonly<Record<string, string>>): Record<string, unknown> {
+export function shareSchemas(
+  inline: object,
+  places: Readonly<Record<string, string>>,
+): Record<string, unknown> {
   const document: ApiDocument = JSON.parse(JSON.stringify(inline));
   const names = new Names();
   for (const [name, schema] of Object.entries(document.components.schemas)) names.add(name, schema);
   for (const [name, place] of Object.entries(places)) {
     const schema = findSchema(document, names.schemas, place);
-    if (schema === undefined) throw new Error(`openapi/names.ts: there is no schema at "${place}", so give ${name} its new place`);
+    if (schema === undefined)
+      throw new Error(`openapi/names.ts: there is no schema at "${place}", so give ${name} its new place`);
     names.add(name, schema);
   }
   for (const { responses } of Object.values(document.paths).flatMap((methods) => Object.values(methods)))
@@ -25,7 +29,11 @@ export function shareSchemas(inline: object, places: Readonly<Record<string, str
     const { description: _, ...bare } = schema;
     schemas[name] = referWithin(names, name in places ? bare : schema);
   }
-  return { ...document, paths: referWithin(names, document.paths), components: { ...document.components, schemas } };
+  return {
+    ...document,
+    paths: referWithin(names, document.paths),
+    components: { ...document.components, schemas },
+  };
 }
 
 class Names {
@@ -58,7 +66,8 @@ function nameResponse(names: Names, response: Schema): void {
   const variant = [...names.schemas].find(([, record]) => isVariant(record, response));
   if (variant !== undefined) {
     const [name, record] = variant;
-    record.properties = { ...response.properties, ...record.properties };
+    // The original stays as it is, or the schemas that contain it would no longer match their copies.
+    names.schemas.set(name, { ...record, properties: { ...response.properties, ...record.properties } });
     names.add(name, response);
     return;
   }
@@ -69,8 +78,11 @@ function nameResponse(names: Names, response: Schema): void {
 
 /** A single field, such as `id`, says too little about a record. A request is strict, so it must never gain a field. */
 function isVariant(record: Schema, { required = [], properties = {} }: Schema): boolean {
-  if (required.length < 2 || 'additionalProperties' in record || record.required?.join() !== required.join()) return false;
-  return Object.entries(properties).every(([name, field]) => shapeOf(record.properties?.[name] ?? field) === shapeOf(field));
+  if (required.length < 2 || 'additionalProperties' in record || record.required?.join() !== required.join())
+    return false;
+  return Object.entries(properties).every(
+    ([name, field]) => shapeOf(record.properties?.[name] ?? field) === shapeOf(field),
+  );
 }
 
 function referWithin(names: Names, parent: object): object {

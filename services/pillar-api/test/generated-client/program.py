@@ -1,5 +1,6 @@
 """Uses the client that openapi-python-client generates. The test checks this file with mypy, and then runs it."""
 
+import json
 import os
 from datetime import datetime, timezone
 from io import BytesIO
@@ -14,6 +15,8 @@ from colonnade_client.api.health import get_health
 from colonnade_client.api.identity import post_identity_token
 from colonnade_client.api.import_ import post_import
 from colonnade_client.api.pillars import delete_pillars_pid, post_pillars, put_pillars_pid
+from colonnade_client.api.repositories import post_repositories
+from colonnade_client.api.review import put_review
 from colonnade_client.types import File
 
 T = TypeVar("T")
@@ -49,10 +52,13 @@ def send_records(client: AuthenticatedClient) -> None:
     exported = expect(File, get_export.sync(client=client, format_=models.BulkFormat.JSON))
     report = expect(models.ImportReport, post_import.sync(client=client, body=exported, dry_run=True))
     assert (report.dry_run, report.counts.pillars.unchanged) == (True, 1)
-    head = b'{"kind":"head","records":0,"seen":%d}\n' % report.clock
+    put_review.sync(client=client, body=models.ReviewUpdate(enabled=True))
+    repository = models.RepositoryCreate(id="main", owns=[models.CollectionScopeInput(kind="collection", id="web")])
+    clock = expect(models.Repository, post_repositories.sync(client=client, body=repository)).clock
+    head = json.dumps({"kind": "head", "records": 0, "seen": clock, "repository": "main", "commit": "a" * 40}).encode()
     plan = expect(models.Plan, post_estate_files_plan.sync(client=client, body=File(BytesIO(head))))
     applied = post_estate_files_apply.sync(client=client, body=File(BytesIO(head)), confirm=plan.digest)
-    assert expect(models.Plan, applied).counts.deleted > 0
+    assert expect(models.Plan, applied).counts == plan.counts
 
 
 def exchange_events(client: AuthenticatedClient) -> None:
