@@ -53,7 +53,7 @@ def send_records(client: AuthenticatedClient) -> None:
     report = expect(models.ImportReport, post_import.sync(client=client, body=exported, dry_run=True))
     assert (report.dry_run, report.counts.pillars.unchanged) == (True, 1)
     put_review.sync(client=client, body=models.ReviewUpdate(enabled=True))
-    repository = models.RepositoryCreate(id="main", owns=[models.CollectionScopeInput(kind="collection", id="web")])
+    repository = models.RepositoryCreate(id="main", owns=[models.EnvironmentScopeInput(kind="env", id="staging")])
     clock = expect(models.Repository, post_repositories.sync(client=client, body=repository)).clock
     head = json.dumps({"kind": "head", "records": 0, "seen": clock, "repository": "main", "commit": "a" * 40}).encode()
     plan = expect(models.Plan, post_estate_files_plan.sync(client=client, body=File(BytesIO(head))))
