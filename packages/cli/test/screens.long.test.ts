@@ -1,0 +1,85 @@
+// Runs each command for a person and for scripts, with the same responses from one real installation.
+import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
+import { loadSample } from '@colonnade/embedded';
+import { areGenerationsIdle } from '../../../test/e2e/generations-idle.ts';
+import { stackForTests } from '../../../test/support/stack.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import type { RunOptions } from '../../../test/support/terminal.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { installRelease, LAST_RELEASE } from '../../../test/upgrade/release.ts';
+import { runAsOnTerminal, runInProcess } from './in-process.ts';
+import { type Replay, startReplay } from './replay.ts';
+import { SCREENS } from './screens.ts';
+import { environmentOf, privateFile } from './support.ts';
+
+const FILES = {
+  'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"pin":{"type":"string"}}}',
+  'values.yaml': 'version: v1',
+  'secrets.yaml': 'pin: hunter2',
+  'rule.yaml': '{field: os.name, op: eq, value: Debian}',
+  'facts.yaml': 'os: {name: Debian}',
+};
+/** Storage details, URNs, truncated times and leaks. */
+const UNWANTED = /^(?:clock|etag|\w+_(?:ids?|at)) |urn:colonnade|\d{4}-\d\d[\dT:.-]*…|undefined|hunter2/mu;
+
+describe('a terminal gets prose, and a pipe gets the same bytes as from the last release', () => {
+  const owned = new AsyncDisposableStack();
+  const kept: Record<string, string> = {};
+  let replay: Replay;
+  let options: RunOptions;
+  let runReleased: typeof runInProcess;
+
+  before(async () => {
+    const released = path.join(await installRelease(LAST_RELEASE), 'packages/cli/test/in-process.ts');
+    runReleased = (await import(pathToFileURL(released).href)).runInProcess;
+    const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    await loadSample(world.api, world.stack.redis, `${world.stack.dir}/secrets/masters`);
+    await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
+    replay = owned.use(await startReplay(world.stack.api.url));
+    const cwd = owned.use(await tempDir('screens')).path;
+    for (const [name, text] of Object.entries(FILES)) await privateFile(cwd, name, text);
+    options = { cwd, env: { ...environmentOf(world), HOME: cwd, COLONNADE_URL: replay.url } };
+  });
+  after(() => owned.disposeAsync());
+
+  /** Removes the credentials of the previous run, because `--save` never overwrites them. */
+  async function prepare(words: readonly string[]): Promise<RunOptions> {
+    if (words.includes('--save')) await rm(path.join(options.cwd, 'new'), { recursive: true, force: true });
+    return options;
+  }
+
+  async function readScreen(words: readonly string[], columns: number): Promise<string> {
+    const { code, output } = await runAsOnTerminal(words, { ...(await prepare(words)), columns });
+    assert.equal(code, 0, output);
+    return stripVTControlCharacters(output);
+  }
+
+  for (const [line, shows] of SCREENS)
+    test(line, async () => {
+      const words = line.replace(/\$([A-Z]+)/u, (_, name) => kept[name] ?? '').split(' ');
+      replay.forget();
+      for (const asked of [words, [...words, '--json'], [...words, '--csv']])
+        assert.deepEqual(await runInProcess(asked, await prepare(asked)), await runReleased(asked, await prepare(asked)));
+      for (const columns of [120, 80]) {
+        const screen = await readScreen(words, columns);
+        Object.assign(kept, shows.exec(screen)?.groups);
+        assert.match(screen, shows);
+        assert.doesNotMatch(screen, UNWANTED);
+        if (/ (?:list|get)\b/u.test(line)) assert.doesNotMatch(screen, new RegExp(`^.{${columns + 1}}`, 'mu'));
+      }
+    });
+
+  test('subscription list shows the backlog of each subscriber, and no other service', async () => {
+    await waitFor('the event in the inbox', async () => {
+      replay.forget();
+      return /DEAD LETTERS\nbilling +shop:order\.\* +inbox +1 +0\n$/u.test(await readScreen(['subscription', 'list'], 80));
+    });
+    const { items } = JSON.parse((await runInProcess(['subscription', 'list', '--json'], options)).stdout);
+    assert.partialDeepStrictEqual(items, [{ service: 'billing', backlog: 1, dead_letters: 0 }]);
+  });
+});
