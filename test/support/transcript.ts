@@ -36,6 +36,7 @@ const COLUMNS = 120;
 /** Patterns for output that differs from run to run. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d)?(?:\.\d+)?Z?/gu, 'TIME'],
+  [/\b(?:\d+[smhdy] ago|in \d+[smhdy])\b/gu, 'AGE'],
   [/\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/gu, 'ID'],
   // Digests, and the ids of fields, tokens and proposals.
   [/\b(?:[\da-f]{12,}|0[\da-z]{11})\b/gu, 'ID'],

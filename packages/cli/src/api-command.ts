@@ -16,6 +16,7 @@ import type { Session } from './session.ts';
 import {
   allFields,
   type Columns,
+  type Describe,
   type Field,
   LIMIT_OPTION,
   show,
@@ -70,6 +71,8 @@ type ApiCommand<
   makesToken?: true;
   /** Makes this a list command, which prints these columns page by page. */
   columns?: Columns<Item<Name>>;
+  /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
+  columnsForPerson?: Columns<Item<Name>>;
   /**
    * Builds the query string. By default, a list sends all its options and other commands send none.
    * @throws ColonnadeError `misconfigured`
@@ -77,6 +80,8 @@ type ApiCommand<
   query?: (given: Given) => Query<Name>;
   /** Selects the response fields to show. Default: all of them. */
   fields?: (answer: Answer<Name>) => readonly Field[];
+  /** Replaces `fields` on a terminal. */
+  describe?: Describe<Answer<Name>>;
   /** Replaces the default output. */
   shows?: (session: Session, answer: Answer<Name>, given: Given, sent: Body<Name>) => Promise<void>;
 };
@@ -93,7 +98,7 @@ export function apiCommand<
   Name extends OperationName = OperationName,
 >(path: string, command: ApiCommand<A, O, Name>): Command {
   const { args, options, calls, find, body, asks, effect, mayBeMissing, ...rest } = command;
-  const { idField = 'id', makesToken, columns, query, fields, shows, ...texts } = rest;
+  const { idField = 'id', makesToken, columns, columnsForPerson, query, fields, describe, shows, ...texts } = rest;
   const ifMatch = ETAG_PATHS.get(calls);
   return {
     ...texts,
@@ -122,7 +127,7 @@ export function apiCommand<
           session,
           calls,
           { params, query: asked ?? (filters as Query<Name>), limit },
-          columns,
+          (session.isForPerson && columnsForPerson) || columns,
         );
       const id = ids[names.length - 1] ?? '';
       if (asks !== undefined) await confirm(asks(given.args, id, given.options), yes === true);
@@ -141,7 +146,7 @@ export function apiCommand<
       if (makesToken) return await makeToken(session, save, call);
       const answer = await call();
       return await (shows?.(session, answer, given, sent as Body<Name>) ??
-        show(session, answer, fields ?? allFields));
+        show(session, answer, fields ?? allFields, describe));
     },
   };
 }

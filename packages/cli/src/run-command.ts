@@ -9,6 +9,7 @@ import type { Session } from './session.ts';
 import type { Parsed } from './terminal/command-line.ts';
 import { confirmationOf } from './terminal/confirmations.ts';
 import { kindOf, namesOf } from './terminal/names.ts';
+import { nextStepOf } from './terminal/next-steps.ts';
 
 const MISSING: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 
@@ -20,7 +21,8 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   try {
     const given = await withMasters(session, parsed);
     const confirmation = confirmationOf(parsed.command, given);
-    return await parsed.command.run({ ...session, confirmation }, given);
+    const nextStep = nextStepOf(parsed.command, given);
+    return await parsed.command.run({ ...session, confirmation, nextStep }, given);
   } catch (thrown) {
     if (thrown instanceof ProposalCreated) return await tellProposed(session, thrown);
     if (!(thrown instanceof ColonnadeError)) throw thrown;

@@ -28,6 +28,8 @@ export type Session = {
   readonly outcomes: Value[];
   /** Describes this command's write, given the response. */
   readonly confirmation?: ((answer: ValueObject) => string) | undefined;
+  /** Suggests the command to run after this one's write, given the response. */
+  readonly nextStep?: (answer: ValueObject) => string | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */

@@ -35,6 +35,8 @@ export type Step = {
   args: (memory: StepContext) => readonly string[];
   /** A pattern that the human-readable output must match. */
   shows: RegExp;
+  /** Replaces `shows` on a terminal, for a read that scripts get in another form. */
+  tells?: RegExp;
   /** The step changes nothing, so pipe mode runs it twice: as text and as JSON. */
   reads?: true;
   code?: number;
@@ -45,8 +47,8 @@ export type Step = {
   /** Set when the output is not a single JSON document, but JSON lines or no JSON at all. */
   json?: 'lines' | 'none';
   /**
-   * The response fields that later steps need, keyed by the name to keep them under. If a write answers with a
-   * sentence, `shows` must capture the field in a group with its name.
+   * The response fields that later steps need, keyed by the name to keep them under. For a write,
+   * `shows` must capture the field in a group with its name.
    */
   keep?: Readonly<Record<string, string>>;
   /** Makes further assertions about the terminal output. */
@@ -158,14 +160,11 @@ async function runStep(cli: Cli, step: Step, memory: StepContext): Promise<void>
     const ended = { ...raw, output: stripVTControlCharacters(raw.output) };
     assert.equal(ended.code, code, ended.output);
     assert.equal(ended.missed, 0, `not asked: ${ended.output}`);
-    assert.match(ended.output, step.shows);
+    assert.match(ended.output, step.tells ?? step.shows);
     step.looks?.(ended.output);
     const captured = step.shows.exec(ended.output)?.groups;
-    keep(
-      step,
-      memory,
-      (field) => captured?.[field] ?? new RegExp(`^${field} +(\\S+)`, 'mu').exec(ended.output)?.[1],
-    );
+    const record = step.keep && !captured ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout) : captured;
+    keep(step, memory, (field) => record[field]);
   } else {
     const more = { env, ...(step.stdin === undefined ? {} : { stdin: step.stdin }) };
     if (step.reads) {

@@ -56,6 +56,7 @@ test('suggests a correction for a mistyped command or option', async () => {
     ['undo motd --base', /no command "undo"; did you mean "pillar undo"\?/u],
     ['undo motd', /did you mean "pillar undo"\?/u],
     ['restore motd --base', /put one of these before it: .*pillar, scope/u],
+    ['version', /did you mean "--version"\?/u],
     ['pillar undoo motd --base', /"colonnade pillar" has no command "undoo"; did you mean "undo"\?/u],
     ['pillar --base', /unknown option '--base'/u],
     ['pillar list --colection shop', /Did you mean --collection\?/u],

@@ -9,7 +9,7 @@ export const events: Step<Installation> = {
       capture(await shell.run(`node publish-event.mjs shop/key order.placed '${data}'`), /^published (\S+)/u);
 
     narrator.say('Register two services, and subscribe billing to the orders of shop.');
-    await shell.run('colonnade service create shop --type order.placed --save shop');
+    await shell.run('colonnade service create shop --type order.placed --save shop', 'Created service shop');
     await shell.run('colonnade service create billing --save billing');
     await shell.run("colonnade subscription set billing 'shop:order.*'");
 

@@ -19,13 +19,13 @@ export const keys: Step<Installation> = {
     );
     await using master = await shell.background('ask-pillar shop-1.example --repeat', 'until stopped');
     await shell.run('colonnade key rotate pillars', 'pillars-v2');
-    await shell.run('colonnade key rewrap pillars --wait', /^kid +pillars-v2$/mu, /^left +0$/mu);
+    await shell.run('colonnade key rewrap pillars --wait', 'Every secret is encrypted with pillars-v2');
     await shell.run('colonnade key min-version pillars 2 --yes');
     await master.kill(/^all \d+ requests returned the same pillar$/mu);
     await shell.run(
       'colonnade key list',
-      /^pillars +1 .* false +0 /mu,
-      /^pillars +2 .* active +true +[1-9]/mu,
+      /^pillars +1 .* blocked +0 /mu,
+      /^pillars +2 .* active +[1-9]/mu,
     );
   },
 };

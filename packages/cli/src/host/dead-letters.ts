@@ -3,10 +3,12 @@ import type { StoredDeadLetter } from '@colonnade/bus';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { EVENT_COLUMNS, showEvents } from '../resources/event-lists.ts';
+import { showEvents } from '../resources/event-lists.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { createTable } from '../terminal/table.ts';
+import { printDescription } from '../terminal/description.ts';
+import { timeText } from '../terminal/times.ts';
 
 export const DEAD_LETTERS = [
   defineCommand({
@@ -38,7 +40,7 @@ export const DEAD_LETTERS = [
     path: 'events dead',
     summary: 'show events that were refused, or that a hook or subscriber failed to process',
     details:
-      'Without --subscriber, reads the 50 newest dead letters of each publishing service as the NATS user "operator". RETRIED is the time at which the hooks succeeded after "events retry-hooks". --json adds the start of the event in base64, without its data if a schema marks any field as writeOnly.',
+      'Without --subscriber, reads the 50 newest dead letters of each publishing service as the NATS user "operator". An event is marked as retried once its hooks succeed after "events retry-hooks". --json adds the start of the event in base64, without its data if a schema marks any field as writeOnly.',
     options: {
       service: { value: 'NAME', orArgument: true, help: 'only events that this service published' },
       subscriber: { value: 'NAME', help: 'the events that this service did not acknowledge' },
@@ -57,7 +59,7 @@ export const DEAD_LETTERS = [
           session,
           'GET /services/:id/dead-letters',
           { params: { id: subscriber } },
-          { ...EVENT_COLUMNS, ATTEMPTS: { right: 'attempts' }, REASON: 'reason' },
+          { ATTEMPTS: { right: 'attempts' }, REASON: 'reason' },
         );
       }
       await showServiceLetters(
@@ -87,6 +89,7 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     for (const row of rows) await session.out.json(fromPlain(row));
     return;
   }
+  if (session.isForPerson) return await tellServiceLetters(session, rows);
   const columns = Object.entries<(row: (typeof rows)[number]) => string>({
     TIME: ({ time }) => time,
     SERVICE: ({ service }) => service,
@@ -97,9 +100,27 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     ID: ({ payload_b64 }) => attributeIn(payload_b64, 'id'),
     RETRIED: ({ retried_at }) => retried_at ?? '-',
   }).map(([title, of]) => ({ title, of }));
-  // Ignore the terminal's width, which would truncate the detail that users are looking for.
   const table = createTable(columns, { width: undefined, bold: (text) => text });
   if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
+}
+
+type ServiceLetter = StoredDeadLetter['letter'] & { time: string; service: string; retried_at?: string };
+
+/** Gives each letter a paragraph, because a table would truncate the detail that users are looking for. */
+async function tellServiceLetters({ out }: Session, letters: readonly ServiceLetter[]): Promise<void> {
+  for (const { time, service, reason, detail, audit_id, seq, payload_b64, retried_at } of letters) {
+    const fields = {
+      event: `${attributeIn(payload_b64, 'type')} from ${service}`,
+      reason: detail ? `${reason}: ${detail}` : reason,
+      failed: timeText(time),
+      retried: timeText(retried_at),
+      'event ID': attributeIn(payload_b64, 'id'),
+      number: seq > 0 ? String(seq) : undefined,
+      'audit ID': audit_id,
+    };
+    await printDescription(out, { fields });
+    await out.line('');
+  }
 }
 
 /** Extracts an attribute from a rejected payload, which may be truncated or may not be an event at all. */

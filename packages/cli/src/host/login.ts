@@ -104,6 +104,7 @@ export const PROFILES = [
         out.note(`warning: commands will use ${winner} instead of this sign-in until you unset it`);
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
+      if (session.isForPerson) return await out.line(escapeLine(`Logged in to ${profile.url}, and saved profile ${name} in ${file}`));
       await out.fields([
         ['profile', name],
         ['url', profile.url],
@@ -167,7 +168,7 @@ export const PROFILES = [
         { title: 'TOKEN', of: (row) => (row.has_token ? 'yes' : 'no') },
         { title: 'NATS', of: (row) => row.nats_url ?? '-' },
       ]);
-      await table.add(rows);
+      await table.add(rows, { isComplete: true });
     },
   }),
   defineCommand({

@@ -132,7 +132,7 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
       of: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
     },
   ]);
-  await table.add(items);
+  await table.add(items, { isComplete: true });
   // The columns describe only `Ready`, which can be true while some clients reject the certificate.
   for (const { name, conditions } of items) {
     const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
@@ -179,7 +179,7 @@ async function showOne(out: Output, one: TlsReport): Promise<void> {
         one.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
   ]);
-  await table.add(one.nodes);
+  await table.add(one.nodes, { isComplete: true });
 }
 
 async function showHosts(out: Output, { served, source }: TlsReport): Promise<void> {

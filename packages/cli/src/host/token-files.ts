@@ -6,6 +6,8 @@ import { refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
+import { ageText } from '../terminal/times.ts';
+import { tellWritten } from '../terminal/written.ts';
 
 /** Writes each one-time credential to a new file with mode 0600, in a folder with mode 0700. */
 export async function saveCredentials(dir: string, files: Readonly<Record<string, string>>): Promise<void> {
@@ -57,13 +59,16 @@ export async function makeToken(
 ): Promise<void> {
   if (save !== undefined) await checkFolder(save, ['token']);
   const value = await make();
-  if (save === undefined) {
-    session.out.note('the token is shown only once: save it now');
-    return await show(session, value, allFields);
-  }
   const { token, ...rest } = value;
-  await saveToken(session, save, textOf(token));
-  await show(session, rest, allFields);
+  if (save !== undefined) await saveCredentials(save, { token: textOf(token) });
+  const file = save === undefined ? undefined : path.join(save, 'token');
+  const expiry = typeof value.expires_at === 'string' ? `expires ${ageText(value.expires_at)}` : 'never expires';
+  const details = file === undefined
+      ? [`The token ${expiry}. Save it now, because it is shown only once:`, '', textOf(token), '']
+      : [`The token is in ${file}, and ${expiry}.`];
+  if (await tellWritten(session, rest, details)) return;
+  session.out.note(file === undefined ? 'the token is shown only once: save it now' : `token is in ${file}`);
+  await show(session, file === undefined ? value : rest, allFields);
 }
 
 /** Options for the one-time token that a host exchanges for an identity. */

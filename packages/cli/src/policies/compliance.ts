@@ -5,7 +5,7 @@ import { checkCompliance, type StateReturn } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, refuseFile } from '../errors.ts';
-import { showTable } from '../terminal/answers.ts';
+import { showTableIfAny } from '../terminal/answers.ts';
 import { mappingOf } from './documents.ts';
 import { generationLines } from './explain.ts';
 
@@ -36,7 +36,7 @@ export const compliance = defineCommand({
     if (states.length === 0) out.note(`the returns contain no states for ${id}${whyNoStates(returned)}`);
     if (items.length === 0) out.note('no accepted generation has a rule for this minion');
     if (session.json) await out.json({ generation: answer.generation, items });
-    else await showTable(session, items, { 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' });
+    else await showTableIfAny(session, items, { 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' });
     return items.some(({ status }) => status === 'failed' || status === 'missing') ? EXIT.differs : EXIT.ok;
   },
 });

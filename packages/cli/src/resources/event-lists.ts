@@ -2,6 +2,7 @@ import type { Item, Request } from '@colonnade/api-client';
 import { isMapping, keepJson, partsOfJson, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
 import { type Columns, showPages, textOf } from '../terminal/answers.ts';
+import { serviceOfSource } from '@colonnade/contracts';
 
 type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 
@@ -10,12 +11,20 @@ const attribute =
   ({ event }: Item<'GET /events'>) =>
     textOf(isMapping(event) ? event[name] : undefined);
 
-export const EVENT_COLUMNS = {
+const EVENT_COLUMNS = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
   SOURCE: attribute('source'),
   TYPE: attribute('type'),
   ID: attribute('id'),
+} satisfies Columns<Item<'GET /events'>>;
+
+const COLUMNS_FOR_PERSON = {
+  NUMBER: { right: 'number' },
+  STORED: 'stored_at',
+  FROM: (row) => serviceOfSource(attribute('source')(row)) ?? 'Colonnade',
+  EVENT: attribute('type'),
+  'EVENT ID': attribute('id'),
 } satisfies Columns<Item<'GET /events'>>;
 
 /** Makes `--json` print the numbers in each event with the exact digits that were sent. */
@@ -37,7 +46,7 @@ export function showEvents<Name extends EventList>(
   session: Session,
   name: Name,
   { limit, ...request }: Pick<Request<Name>, 'params' | 'query'> & { limit?: string | undefined },
-  columns: Columns<Item<'GET /services/:id/dead-letters'>>,
+  more: Columns<Item<'GET /services/:id/dead-letters'>> = {},
 ): Promise<void> {
   const read = (page: { limit: number; cursor: string | undefined }) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
@@ -46,5 +55,5 @@ export function showEvents<Name extends EventList>(
       .callWithJson(name as 'GET /services/:id/dead-letters', { ...request, query } as never)
       .then(keepDigits);
   };
-  return showPages(session, limit, read, columns);
+  return showPages(session, limit, read, { ...(session.isForPerson ? COLUMNS_FOR_PERSON : EVENT_COLUMNS), ...more });
 }

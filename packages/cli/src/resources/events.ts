@@ -1,10 +1,12 @@
 import { canonicalText } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { allFields, LIMIT_OPTION, show, showWarned } from '../terminal/answers.ts';
+import { allFields, LIMIT_OPTION, type PageRequest, show, showPages, showWarned } from '../terminal/answers.ts';
 import { listChange } from '../terminal/losses.ts';
 import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
-import { EVENT_COLUMNS, showEvents } from './event-lists.ts';
+import { showEvents } from './event-lists.ts';
+import { deliveryText, describeSubscription } from '../descriptions/services.ts';
+import { backlogOf, readServices, readSubscriptions } from './subscribers.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
 
@@ -36,7 +38,7 @@ export const EVENTS = [
     calls: 'GET /events',
     run(session, { args: { pattern }, options: { since, limit } }) {
       const query = { match: pattern, since: timeOf('--since', since, Date.now()) };
-      return showEvents(session, 'GET /events', { query, limit }, EVENT_COLUMNS);
+      return showEvents(session, 'GET /events', { query, limit });
     },
   }),
   apiCommand('events replay', {
@@ -54,7 +56,7 @@ export const EVENTS = [
     calls: 'POST /events/:number/retry-hooks',
     async shows(session, _, { args: { number } }) {
       await show(session, { number }, allFields);
-      session.out.note('the hooks are queued; see "colonnade hooks history external-event" for the results');
+      if (!session.isForPerson) session.out.note('the hooks are queued; see "colonnade hooks history external-event" for the results');
     },
   }),
   apiCommand('events discard', {
@@ -127,6 +129,28 @@ export const EVENTS = [
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
+    shows: (session, answer, { args: { service } }) => show(session, answer, allFields, () => describeSubscription(service, answer)),
+  }),
+  defineCommand({
+    path: 'subscription list',
+    summary: 'list the subscribers, with their backlogs and dead letters',
+    details: 'The backlog counts the events that are waiting, and those that were delivered but not yet acknowledged.',
+    options: LIMIT_OPTION,
+    examples: [['subscription list', 'all of them']],
+    run(session, { options: { limit } }) {
+      const read = async (asked: PageRequest) => {
+        const { items, next_cursor } = await readServices(session, asked);
+        const found = await readSubscriptions(session, items);
+        return { items: found.map((one) => ({ ...one, backlog: backlogOf(one) })), next_cursor };
+      };
+      return showPages(session, limit, read, {
+        SERVICE: 'service',
+        RECEIVES: 'events',
+        DELIVERY: deliveryText,
+        BACKLOG: { right: 'backlog' },
+        'DEAD LETTERS': { right: 'dead_letters' },
+      });
+    },
   }),
   apiCommand('subscription secret', {
     summary: "show the secret that signs the requests to a service's webhook",

@@ -3,7 +3,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
-import { showTable, targetText } from '../terminal/answers.ts';
+import { showTableIfAny, targetText } from '../terminal/answers.ts';
 
 type Row = Item<'GET /exposure'>;
 
@@ -35,8 +35,7 @@ export const exposure = defineCommand({
     const query = await queryOf(session, options);
     const answer = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(answer);
-    if (answer.items.length > 0 || !session.isForPerson)
-      await showTable(session, answer.items, {
+      await showTableIfAny(session, answer.items, {
         TARGET: targetText,
         NAME: 'name',
         FIELD: 'field',

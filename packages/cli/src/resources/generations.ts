@@ -3,6 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { allFields, type Field, show, textOf } from '../terminal/answers.ts';
 import { waitForGeneration } from './generation-wait.ts';
+import { describeGeneration, describeProgress } from '../descriptions/generations.ts';
 
 const WAIT_S = 3600;
 
@@ -16,6 +17,7 @@ export const GENERATIONS = [
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
     fields: generationFields,
+    describe: describeGeneration,
   }),
   apiCommand('generation list', {
     summary: 'list policy generations, newest first',
@@ -45,13 +47,17 @@ export const GENERATIONS = [
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
     async shows(session, _answer, { options: { wait } }) {
+      if (!wait && session.isForPerson) {
+        await session.out.line('Requested a generation');
+        return session.out.note('Next: colonnade generation status');
+      }
       if (!wait)
         return session.json
           ? await session.out.json({ asked: true })
           : session.out.note('generation requested');
       const id = await waitForGeneration(session, WAIT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
-      await show(session, generation, generationFields);
+      await show(session, generation, generationFields, describeGeneration);
       if (generation.status !== 'failed') return;
       const reason = generation.reason ?? generation.failed[0]?.reason;
       throw new ColonnadeError('conflict', `generation ${id} has failed${reason ? `: ${reason}` : ''}`);
@@ -61,6 +67,7 @@ export const GENERATIONS = [
     summary: 'show the running generation and its progress',
     examples: [['generation status', 'what is running now, and whether another run is due']],
     calls: 'GET /generations/current',
+    describe: describeProgress,
     fields: ({ running, ...rest }) => {
       const { id = null, ...progress } = running ?? {};
       return [{ running: id }, progress, rest].flatMap(allFields);

@@ -19,6 +19,7 @@ import {
 } from '../terminal/answers.ts';
 import { clip } from '../terminal/table.ts';
 import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
+import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
 
 export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
 export type Diff = Answer<'GET /pillars/:pid/diff'>;
@@ -79,6 +80,7 @@ export const HISTORY = [
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
       await show(session, version, ({ outline, ...rest }) =>
         allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+ describeVersion,
       );
     },
   }),
@@ -129,6 +131,7 @@ export const HISTORY = [
     summary: 'show how much history is kept',
     examples: [['retention show', 'versions and days']],
     calls: 'GET /history/retention',
+    describe: describeRetention,
   }),
 ];
 

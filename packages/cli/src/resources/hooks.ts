@@ -38,6 +38,14 @@ export const HOOKS = [
       SUBJECT: 'subject',
       'EVENT ID': 'event_id',
     },
+    columnsForPerson: {
+      BEGAN: 'begun_at',
+      EVENT: 'event',
+      STATUS: ({ status }) => status ?? 'running',
+      HOOKS: resultsText,
+      SUBJECT: ({ subject }) => subject.replace(/^\/masters\/([^/]+)\/minions\//u, '$1/'),
+      'EVENT ID': 'event_id',
+    },
   }),
   defineCommand({
     path: 'hooks list',
@@ -58,9 +66,9 @@ export const HOOKS = [
         { limit: given.options.limit },
         {
           EVENT: 'event',
-          'CAN STOP IT': ({ veto }) => (veto ? 'yes' : 'no'),
+          [session.isForPerson ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
           HOOKS: ({ fault, hooks }) => textOf(fault ?? namesIn(hooks)),
-          IGNORED: ({ ignored }) => textOf(namesIn(ignored)),
+          IGNORED: ({ ignored }) => textOf(session.isForPerson ? surprisesIn(ignored) : namesIn(ignored)),
         },
       );
     },
@@ -128,6 +136,11 @@ async function requestRun(session: Session, asked: HookArguments, more: { dry_ru
 
 function namesIn(list: readonly { name: string }[]): string[] {
   return list.map(({ name }) => name);
+}
+
+/** Leaves out the README and the disabled examples that every folder starts with. */
+function surprisesIn(ignored: Folder['ignored']): string[] {
+  return ignored.filter(({ name }) => !/^README\.md$|-example\.disabled$/u.test(name)).map(({ name, why }) => `${name} (${why})`);
 }
 
 /** Older versions of pillar-api send neither `not_run` nor `message`. */

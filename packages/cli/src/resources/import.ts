@@ -8,7 +8,7 @@ import { EXIT, usageError } from '../errors.ts';
 import { openSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
-import { type Columns, showTable, textOf } from '../terminal/answers.ts';
+import { type Columns, showTableIfAny, textOf } from '../terminal/answers.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 import { showEffects } from './import-effects.ts';
@@ -171,14 +171,14 @@ export async function showReport(
       : { RECORD: ({ line }: Row) => describe(Number(line)) }),
     WHAT: ({ op, code }) => textOf(op ?? code),
     KIND: ({ kind, field }) => textOf(kind ?? field),
-    KEY: ({ key, detail }) => textOf(key ?? detail),
+    KEY: ({ key, detail }) => textOf((session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail),
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };
   // On a terminal, print problems below the table, which would truncate them. Scripts expect them in the table.
   const [listed, told] = out.isTerminal ? [[], problems] : [problems, []];
   if (told.length === 0 || report.diff.length > 0)
-    await showTable<Row>(session, [...report.diff, ...listed], columns);
+    await showTableIfAny<Row>(session, [...report.diff, ...listed], columns);
   if (report.diff_more) out.note('… and more');
   const placeOf = (line: Row['line']) =>
     describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`;

@@ -7,6 +7,7 @@ import type { Session } from '../session.ts';
 import { allFields, show } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
+import { describeRewrap } from '../descriptions/access.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;
@@ -37,6 +38,16 @@ export const KEYS = [
       ENCRYPTIONS: { right: 'encryptions' },
       'ACTIVE FROM': 'active_from',
       'ERASED AFTER': 'erased_after',
+    },
+    columnsForPerson: {
+      KEY: 'name',
+      VERSION: 'version',
+      ID: 'kid',
+      STATE: ({ state, opens, destroyed_at }) => (opens || destroyed_at !== null ? state : `${state}, blocked`),
+      VALUES: { right: 'values' },
+      ENCRYPTIONS: { right: 'encryptions' },
+      ACTIVATED: 'active_from',
+      ERASED: 'erased_after',
     },
   }),
   apiCommand('key rotate', {
@@ -74,7 +85,7 @@ export const KEYS = [
           `The rewrap can start once ${now.pending.kid} is active, at ${now.pending.active_from}.`,
         );
       if (wait && !status) now = await waitForEnd(session, name, now);
-      await show(session, now, rewrapFields);
+      await show(session, now, rewrapFields, describeRewrap);
       return wait && now.state === 'idle' && now.left !== 0n ? EXIT.differs : EXIT.ok;
     },
   }),

@@ -1,9 +1,13 @@
 import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
-import { allFields, show, showTable, textOf } from '../terminal/answers.ts';
+import { allFields, show } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
+import { tellWritten } from '../terminal/written.ts';
+import { type Answer } from '@colonnade/api-client';
+import { ageText } from '../terminal/times.ts';
+import { describeMaster } from '../descriptions/estate.ts';
 
 const args = { id: { help: 'logical master' } } as const;
 const options = {
@@ -71,6 +75,9 @@ export const MASTERS = [
           'redis-password': redis_password,
           'users.acl': `user ${user} ${rules}`,
         });
+      }
+      if (await tellWritten(session, master, credentialLines(created, save))) return;
+      if (save !== undefined) {
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
         return await show(session, { ...master, redis_user: user, ...sealing }, allFields);
       }
@@ -111,24 +118,15 @@ export const MASTERS = [
     args,
     examples: [['master get salt-east', 'one master']],
     calls: 'GET /masters/:id',
-    async shows(session, master) {
-      const { credentials = [], ...fields } = master;
-      await show(session, master, () => allFields(fields));
-      if (!session.isForPerson || credentials.length === 0) return;
-      await session.out.line('');
-      await showTable(session, credentials, {
-        TOKEN: 'id',
-        KIND: 'kind',
-        EXPIRES: ({ kind, expires_at }) => (kind === 'identity' ? 'never' : textOf(expires_at)),
-        'LAST USED': 'last_used_at',
-      });
-    },
+    fields: ({ credentials: _, ...master }) => allFields(master),
+    describe: describeMaster,
   }),
   apiCommand('master list', {
     summary: 'list Salt masters',
     examples: [['master list', 'all of them']],
     calls: 'GET /masters',
     columns: { ID: 'id', ENVS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: 'token_ids' },
+    columnsForPerson: { ID: 'id', ENVIRONMENTS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: ({ token_ids }) => String(token_ids.length) },
   }),
   defineCommand({
     path: 'master set',
@@ -184,3 +182,19 @@ export const MASTERS = [
     idField: 'jti',
   }),
 ];
+
+/** Tells a person what the new master's configuration needs. */
+function credentialLines({ token, bridge }: Answer<'POST /masters'>, folder: string | undefined): string[] {
+  const { redis_user: user, redis_password: password, redis_acl_rules: rules, bridge_key: key } = bridge;
+  const settings = [`  redis_user      ${user}`, ...(key === undefined ? [] : [`  bridge_key      ${key}`])];
+  const expiry = `The token expires ${ageText(token.expires_at)}.`;
+  if (folder !== undefined)
+    return [`Its token, redis-password and users.acl are in the folder ${folder}.`, `${expiry} Salt also needs:`, ...settings];
+  return [
+    `${expiry} Save these now, because they are shown only once:`,
+    `  token           ${token.token}`,
+    ...settings,
+    `  redis_password  ${password}`,
+    `  redis_acl       ACL SETUSER ${user} ${rules.join(' ')}`,
+  ];
+}

@@ -5,7 +5,7 @@ import { conditionOn, readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { showTable, textOf } from '../terminal/answers.ts';
+import { showTableIfAny, textOf } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
@@ -134,7 +134,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
     return [{ master, id, etag, before, after }];
   });
   if (!json)
-    await showTable(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
+    await showTableIfAny(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
   const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
   if (model) await confirmSecrets(session, changes, dryRun || yes || !model.hasStops);
   if (!dryRun && changes.length > 0) {

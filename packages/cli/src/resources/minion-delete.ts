@@ -4,7 +4,7 @@ import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand, type Options } from '../command.ts';
 import { EXIT, exitCodeOf, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, show, showTable } from '../terminal/answers.ts';
+import { allFields, show, showTableIfAny } from '../terminal/answers.ts';
 import { spanOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
@@ -95,8 +95,8 @@ async function deleteUnseen(
   const steps = await plan(session, master, span, options);
   const doomed = steps.filter(({ action }) => action === 'delete');
   const asks = !dryRun && !yes && canAsk();
-  if (!json) await showTable(session, steps.map(viewStep), COLUMNS);
-  // Whoever confirms must see the names, even if the table went to a file.
+  if (!json) await showTableIfAny(session, steps.map(viewStep), COLUMNS);
+  // The table may have gone to a file, so repeat the names before asking for confirmation.
   if (asks && !session.isForPerson)
     for (const { minion, reason } of doomed) out.note(`${nameOf(minion)}: ${reason}`);
   if (!dryRun && doomed.length > 0) await confirm(describeDeletion(doomed, span), yes);

@@ -4,11 +4,12 @@ import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { LIMIT_OPTION, showPages, showWarned, textOf } from '../terminal/answers.ts';
+import { LIMIT_OPTION, show, showPages, showWarned, tellWarnings, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
 import { spanOf } from '../terminal/option-values.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
+import { describeInventory, describeMinion } from '../descriptions/estate.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 
@@ -67,6 +68,7 @@ export const MINIONS = [
     args,
     examples: [['inventory get salt-east shop-1.example', 'the facts that the minion reported']],
     calls: 'GET /masters/:master/minions/:id/inventory',
+    describe: describeInventory,
   }),
   apiCommand('inventory list', {
     summary: 'list inventories, and which minions are pending',
@@ -84,6 +86,14 @@ export const MINIONS = [
       STATE: 'state',
       RECEIVED: 'received_at',
       FACTS: 'facts',
+    },
+    columnsForPerson: {
+      MASTER: 'master',
+      MINION: 'minion_id',
+      STATE: 'state',
+      RECEIVED: 'received_at',
+      OS: ({ facts: { os } }) => textOf([os?.name, os?.version].join(' ').trim()),
+      ADDRESSES: ({ facts }) => textOf(facts.ips),
     },
   }),
   apiCommand('inventory send', {
@@ -115,7 +125,7 @@ export const MINIONS = [
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
-    shows: showWarned,
+    shows: (session, minion) => show(session, minion, tellWarnings(session, minion), describeMinion),
   }),
   apiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',

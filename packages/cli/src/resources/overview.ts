@@ -23,6 +23,8 @@ import {
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
+import { type Session } from '../session.ts';
+import { ageText } from '../terminal/times.ts';
 
 const AUDIT_COLUMNS = {
   TIME: 'at',
@@ -108,7 +110,7 @@ export const OVERVIEW = [
         session.out.note(`${options.forget} is no longer expected`);
       }
       const report = await api.call('GET /health', {});
-      await show(session, report, () => healthFields(report, !session.out.isTerminal));
+      await show(session, report, () => healthFields(report, session));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
     },
@@ -155,7 +157,8 @@ export const OVERVIEW = [
 ];
 
 /** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
-function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] {
+function healthFields(report: Answer<'GET /health'>, { out, isForPerson }: Session): Field[] {
+  const isPiped = !out.isTerminal;
   const { problems, services, processes = [], members = [], minions, readers, ends } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
@@ -171,7 +174,7 @@ function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] 
           .at(-1);
         return [
           name,
-          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}since ${since}`,
+          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}${isForPerson ? `started ${ageText(textOf(since))}` : `since ${since}`}`,
         ];
       },
     ),
@@ -202,7 +205,7 @@ function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] 
       Map.groupBy(ends, ({ kind }) => kind),
       ([kind, [first, ...later]]): Field => [
         `${kind}s`,
-        `${later.length + 1}, and the first expires ${first?.at} (${kind} ${first?.name})`,
+        `${later.length + 1}, and the first expires ${isForPerson ? ageText(textOf(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
     ...(isPiped ? ends : []).map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),

@@ -5,6 +5,7 @@ import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, textOf } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
+import { describeRecord } from '../terminal/description.ts';
 
 type Protection = Answer<'GET /protections/:id'>;
 
@@ -114,6 +115,7 @@ export const PROTECTIONS = [
     examples: [['protection get prod', 'one protection']],
     calls: 'GET /protections/:id',
     fields: protectionFields,
+    describe: (protection) => describeRecord(Object.fromEntries(protectionFields(protection))),
   }),
   apiCommand('protection list', {
     summary: 'list protections',

@@ -7,6 +7,7 @@ import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { type Field, show } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
+import { timeText } from '../terminal/times.ts';
 
 type Schema = Answer<'GET /schemas/:id'>;
 
@@ -107,6 +108,8 @@ function schemaFields(schema: Schema): Field[] {
 }
 
 async function showSchema(session: Session, schema: Schema): Promise<void> {
-  await show(session, schema, schemaFields);
+  await show(session, schema, schemaFields, ({ name, required, updated_at, updated_by }) => ({
+    fields: { name, scope: scopeText(schema), required, changed: timeText(updated_at, updated_by) },
+  }));
   if (!session.json) await session.out.write(`\n${valueToYaml(schema.schema)}`);
 }

@@ -3,7 +3,7 @@ import { plural, quantity } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { showTable } from '../terminal/answers.ts';
+import { showTableIfAny } from '../terminal/answers.ts';
 import { momentOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
@@ -120,6 +120,6 @@ async function showPlan(session: Session, preview: Part): Promise<void> {
     ...preview.delete.map((one) => ({ ...one, what: 'delete', why: null })),
     ...preview.conflicts.map((one) => ({ ...one, what: 'IN THE WAY', why: one.reason })),
   ];
-  await showTable(session, rows, { WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: 'why' });
+  await showTableIfAny(session, rows, { WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: 'why' });
   session.out.note(`this restores the scope to clock ${preview.at}; unchanged pillars: ${preview.unchanged}`);
 }

@@ -7,6 +7,8 @@ import { checkFolder, saveToken } from '../host/token-files.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
+import { tellWritten } from '../terminal/written.ts';
+import { describeTask, taskStateText } from '../descriptions/tasks.ts';
 
 /** The file's contents are cast to this type unchecked, because the API validates them. */
 type IdentityBlock = Body<'POST /tasks'>['identity'];
@@ -81,6 +83,8 @@ export const TASKS = [
       else if (save !== undefined) {
         await saveToken(session, save, identity.token);
       }
+      const usage = `Its minions get its pillars with pillarenv=auto,${task.pillarenv}`;
+      if (await tellWritten(session, task, [usage])) return;
       await show(session, task, allFields);
       if (!session.json)
         session.out.note(
@@ -100,6 +104,7 @@ export const TASKS = [
     args,
     examples: [['task get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'one task']],
     calls: 'GET /tasks/:task_id',
+    describe: describeTask,
   }),
   apiCommand('task list', {
     summary: 'list tasks, oldest first',
@@ -116,16 +121,13 @@ export const TASKS = [
     columns: {
       ID: 'id',
       TEMPLATE: 'tpl_id',
-      STATE: {
-        of: ({ state, live, ended_at }) => (live || ended_at !== null ? state : 'expired'),
-        csv: ({ state }) => state,
-        piped: ({ state }) => state,
-      },
+      STATE: 'state',
       LIVE: 'live',
       BY: 'created_by',
       CREATED: 'created_at',
       ENDED: 'ended_at',
     },
+    columnsForPerson: { ID: 'id', TEMPLATE: 'tpl_id', STATE: taskStateText, BY: 'created_by', CREATED: 'created_at', ENDED: 'ended_at' },
   }),
   apiCommand('task state', {
     summary: 'report that a task is running or has ended',

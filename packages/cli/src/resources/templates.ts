@@ -1,8 +1,9 @@
 import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { allFields, PILLAR_COLUMNS, show, showTable } from '../terminal/answers.ts';
+import { allFields, PILLAR_COLUMNS, show, showTable, valueText } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven } from '../terminal/option-values.ts';
+import { describeTemplate } from '../descriptions/tasks.ts';
 
 const args = { id: { help: 'template' } } as const;
 
@@ -52,7 +53,10 @@ export const TEMPLATES = [
         : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
       describeSecrets(session.out, pillars);
       if (session.json) return await session.out.json(defaults);
-      await showTable(session, defaults.items, PILLAR_COLUMNS);
+      if (!session.isForPerson) return await showTable(session, defaults.items, PILLAR_COLUMNS);
+      if (isChange) session.out.note(`Saved your defaults for template ${id}`);
+      if (isChange && defaults.items.length === 0) return;
+      await showTable(session, defaults.items, { NAME: 'name', VALUE: valueText, CHANGED: 'updated_at' });
     },
   }),
   apiCommand('template delete', {
@@ -77,7 +81,7 @@ export const TEMPLATES = [
       const name = options['with-defaults']
         ? 'GET /tasks/template/:tpl_id/with-defaults'
         : 'GET /tasks/templates/:tpl_id';
-      await show(session, await session.api().call(name, { params: { tpl_id: args.id } }), allFields);
+      await show(session, await session.api().call(name, { params: { tpl_id: args.id } }), allFields, describeTemplate);
     },
   }),
   apiCommand('template list', {

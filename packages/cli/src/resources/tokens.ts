@@ -6,6 +6,7 @@ import type { Session } from '../session.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
+import { describeCaller, rolesText } from '../descriptions/access.ts';
 
 export const TOKENS = [
   apiCommand('limits', {
@@ -49,6 +50,7 @@ export const TOKENS = [
     examples: [['revocation list', 'all of them']],
     calls: 'GET /revocations',
     columns: { ID: 'id', USER: 'sub', JTI: 'jti', REVOKED: 'revoked_at', ENDS: 'ends_at' },
+    columnsForPerson: { ID: 'id', USER: 'sub', 'TOKEN ID': 'jti', REVOKED: 'revoked_at', EXPIRES: 'ends_at' },
   }),
   apiCommand('token create', {
     group: 'create and revoke API tokens for people and programs',
@@ -125,11 +127,19 @@ export const TOKENS = [
       'LAST USED': 'last_used_at',
       EXPIRES: 'expires_at',
     },
+    columnsForPerson: {
+      ID: 'id',
+      USER: 'sub',
+      ROLES: rolesText,
+      'LAST USED': ({ last_used_at }) => last_used_at ?? 'never',
+      EXPIRES: ({ expires_at }) => expires_at ?? 'never',
+    },
   }),
   apiCommand('whoami', {
     summary: 'show whose token this is, its roles, and what it may do',
     examples: [['whoami', 'for the current profile']],
     calls: 'GET /whoami',
+    describe: describeCaller,
   }),
 ];
 

@@ -8,6 +8,7 @@ import { escapeLine } from './escape.ts';
 import { countOf } from './option-values.ts';
 import type { Column } from './table.ts';
 import { tellWritten } from './written.ts';
+import { type Description, describeRecord, plainText, printDescription } from './description.ts';
 
 export type Pillar = Answer<'GET /pillars/:pid'>;
 /** One line of a result: a name and its formatted value. */
@@ -44,7 +45,8 @@ function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
     if (typeof cell === 'object' && 'csv' in cell) return { title, ...cell };
     if (typeof cell === 'object')
       return { title, of: (row) => textOf(row[cell.right] as Value), align: 'right' };
-    return { title, of: (row) => textOf(row[cell] as Value) };
+    const exact = (row: Row) => textOf(row[cell] as Value);
+    return { title, of: (row) => plainText(row[cell] as Value), piped: exact, csv: exact };
   });
 }
 
@@ -53,8 +55,13 @@ export function showTable<Row>(
   rows: readonly Row[],
   columns: Columns<NoInfer<Row>>,
 ): Promise<void> {
-  return out.table(columnsOf(columns)).add(rows);
+  return out.table(columnsOf(columns)).add(rows, { isComplete: true });
 }
+
+/** For commands that end with their own summary, so that a person needs no other sign of an empty table. */
+export const showTableIfAny: typeof showTable = async (session, rows, columns) => {
+  if (rows.length > 0 || !session.isForPerson) await showTable(session, rows, columns);
+};
 
 /**
  * Whether a pillar or version is encrypted as a whole, including its keys. A pillar with an outline always has `hidden`
@@ -113,22 +120,33 @@ export function targetText({ tgt_type, tgt_id, pillarenv }: Place): string {
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }
 
-/** Prints a command's result as the API's JSON, as a sentence about a write, or as names and values in this order. */
+export type Describe<Shown> = (found: Shown, session: Session) => Description | Promise<Description>;
+
+/**
+ * Prints a command's result as the API's JSON, as a sentence about a write, or as names and values in this order.
+ * @param describe replaces `fields` for a person
+ */
 export async function show<Shown extends ValueObject>(
   session: Session,
   value: Shown,
   fields: (found: Shown) => readonly Field[],
+  describe: Describe<Shown> | undefined = fields === allFields ? describeRecord : undefined,
 ): Promise<void> {
-  const { out, json } = session;
+  const { out, json, isForPerson } = session;
   if (await tellWritten(session, value)) return;
+  if (isForPerson && describe !== undefined) return await printDescription(out, await describe(value, session));
   await (json ? out.json(value) : out.fields(fields(value)));
 }
 
-/** Prints every field of a response, and sends its warnings to standard error. */
+/** Prints a response, and sends its warnings to standard error. */
 export async function showWarned(session: Session, answer: ValueObject): Promise<void> {
-  const { warnings, ...rest } = answer;
-  if (Array.isArray(warnings)) for (const one of warnings) session.out.note(`warning: ${textOf(one)}`);
-  await show(session, answer, () => allFields(rest));
+  await show(session, answer, tellWarnings(session, answer));
+}
+
+/** Sends a response's warnings to standard error. @returns a function that lists its other fields */
+export function tellWarnings({ out }: Session, { warnings, ...rest }: ValueObject): () => Field[] {
+  if (Array.isArray(warnings)) for (const one of warnings) out.note(`warning: ${textOf(one)}`);
+  return () => allFields(rest);
 }
 
 /** Prints a command's result, either as the API's JSON or as lines of text. */
@@ -159,7 +177,7 @@ export const LIMIT_OPTION = {
   limit: { value: 'N', help: 'maximum number of rows (default: all)' },
 } satisfies Record<string, OptionSpec>;
 
-type PageRequest = { limit: number; cursor: string | undefined };
+export type PageRequest = { limit: number; cursor: string | undefined };
 type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 
 /**
@@ -183,16 +201,17 @@ export async function showPages<Row extends ValueObject>(
     signal.throwIfAborted();
     const page = await read({ limit: Math.min(left, LIMITS.pageRows), cursor });
     const items = page.items.slice(0, left);
+    const isLast = typeof page.next_cursor !== 'string' || items.length === left;
     if (json)
       await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
     else if (order !== undefined) held.push(...items);
     // The first rows determine the column widths, so skip an empty page unless it is the last.
-    else if (items.length > 0 || typeof page.next_cursor !== 'string') await table.add(items);
+    else if (items.length > 0 || isLast) await table.add(items, { isComplete: isLast && printed === 0 });
     printed += items.length;
     left -= items.length;
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined && left > 0);
-  if (!json && order !== undefined) await table.add(held.sort(order));
+  if (!json && order !== undefined) await table.add(held.sort(order), { isComplete: true });
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
   else if (cursor !== undefined) out.note(`showing the first ${printed}; a higher --limit shows more`);
 }

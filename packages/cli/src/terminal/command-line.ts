@@ -81,6 +81,7 @@ function refuseUnknownCommand(group: Commander, [word, ...rest]: readonly string
 
 /** Suggests a command whose group was left out, or else one with a similar name. */
 function hintFor(group: Commander, word: string): string {
+  if (word === 'version' && group.parent === null) return 'did you mean "--version"?';
   const paths = pathsBelow(group).filter((path) => path.at(-1) === word);
   const owners = paths.map((path) => path.slice(0, -1).join(' ')).sort();
   if (owners.length === 1) return `did you mean "${owners[0]} ${word}"?`;

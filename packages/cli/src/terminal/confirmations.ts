@@ -1,6 +1,9 @@
 import type { ValueObject } from '@colonnade/value';
 import type { Command, Given } from '../command.ts';
 import { textOf } from './answers.ts';
+import { quantity } from '@colonnade/contracts';
+import { ageText } from './times.ts';
+import { type Grants, rolesText } from '../descriptions/access.ts';
 
 type Confirm = (args: Given['args'], answer: ValueObject) => string;
 
@@ -11,11 +14,12 @@ const memberships: Confirm = ({ id }, { collections, rule_collections: ruled }) 
   return `Minion ${id} is in ${all.length === 0 ? 'no collection' : all.join(', ')}`;
 };
 
-/**
- * The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. A
- * command that hands out credentials or reports on a job is not listed, so it prints all of its fields.
- */
+const deadLetters = (verb: string): Confirm => ({ service }, { count }) =>
+  Number(count) === 0 ? `Found no dead letters of ${service}` : `${verb} ${quantity(Number(count), 'dead letter')} of ${service}`;
+
+/** The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. */
 const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
+  'bus exchange': (_, { key_file, accounts_file }) => `The exchange's key is in ${key_file}, and its accounts are in ${accounts_file}`,
   'ca create': ({ name }) => `Created CA ${name}`,
   'ca rotate': ({ name }, { state }) => `CA ${name} is now in the state ${state}`,
   'collection create': ({ id }, { parent_id }) =>
@@ -25,16 +29,24 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'collection rule set': ({ id }) => `Saved the rule of collection ${id}`,
   'collection set': ({ id }, { name, parent_id }) =>
     `Saved collection ${id}, named "${name}", ${parent_id ? `under ${parent_id}` : 'at the top level'}`,
+  'events discard': deadLetters('Discarded'),
+  'events publish': ({ type }, { id }) => `Published ${type} as event ${id}`,
+  'events replay': deadLetters('Requeued'),
+  'events retry-hooks': ({ number }) => `Queued the hooks for event ${number}`,
   'inventory delete': ({ id }) => `Deleted the inventory of ${id}`,
   'inventory send': ({ id }, { state }) => `Saved the inventory of ${id}, which is ${state}`,
   'key destroy': ({ name, version }) => `Destroyed version ${version} of key ${name}`,
   'key min-version': ({ name, version }) => `The minimum version of key ${name} is now ${version}`,
   'key rotate': (_, { kid, active_from }) =>
-    `Created key version ${kid}, which takes effect at ${active_from}`,
+    `Created key version ${kid}, which ${Date.parse(String(active_from)) > Date.now() ? `takes effect ${ageText(String(active_from))}` : 'is now active'}`,
   'key undestroy': ({ name, version }) => `Restored version ${version} of key ${name}`,
+  'master create': ({ id }) => `Created master ${id}`,
   'master delete': ({ id }) => `Deleted master ${id}`,
+  'master enrol': ({ id }, answer) => `Created enrollment ${answer.id} of master ${id}`,
+  'master module': (_, { folder }) => `Wrote the Salt module to ${folder}`,
   'master set': ({ id }, { envs, on_unknown_minion }) =>
     `Saved master ${id} (environments: ${textOf(envs)}; unknown minions: ${on_unknown_minion})`,
+  'master token create': ({ id }, { jti }) => `Created token ${jti} of master ${id}`,
   'master token delete': ({ id, jti }) => `Deleted token ${jti} of master ${id}`,
   'minion add': memberships,
   'minion delete': ({ id }) => `Deleted minion ${id}`,
@@ -58,13 +70,16 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'repository set': ({ name }) => `Saved repository ${name}`,
   'repository trust': ({ name }) => `Saved the CI rules of repository ${name}`,
   'repository untrust': ({ name }) => `Saved the CI rules of repository ${name}`,
+  'retention run': (_, { removed, finished }) => `Removed ${quantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
   'review disable': () => 'Reviews are disabled',
   'review enable': () => 'Reviews are enabled',
   'revocation create': (_, { id }) => `Created revocation ${id}`,
   'revocation delete': ({ id }) => `Deleted revocation ${id}`,
   'schema delete': ({ name }) => `Deleted schema ${name}`,
   'schema set': ({ name }) => `Saved schema ${name}`,
+  'service create': ({ id }) => `Created service ${id}`,
   'service delete': ({ id }) => `Deleted service ${id}`,
+  'service enrol': ({ id }, answer) => `Created enrollment ${answer.id} of service ${id}`,
   'service set': ({ id }) => `Saved service ${id}`,
   'service trust': ({ id }, { id: enrolment, key_prefix }) =>
     `Created enrollment ${enrolment} of service ${id}; a host's key is ${key_prefix} followed by its token`,
@@ -74,9 +89,14 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'task create': ({ template }, { id }) => `Created task ${id} from template ${template}`,
   'task delete': ({ id }) => `Deleted task ${id}`,
   'task state': ({ id }, { state }) => `Task ${id} is now in the state ${state}`,
+  'task token': ({ id }) => `Created a token for task ${id}`,
+  'technique delete': (_, { path }) => `Deleted ${path}`,
+  'technique init': (_, { repository, new_hooks: hooks }) => `Set up ${repository} (new hooks: ${textOf(hooks)})`,
+  'technique write': (_, { action, path }) => `${action === 'create' ? 'Created' : 'Updated'} ${path}`,
   'template create': ({ id }) => `Created template ${id}`,
   'template delete': ({ id }) => `Deleted template ${id}`,
   'template set': ({ id }) => `Saved template ${id}`,
+  'token create': (_, token) => `Created token ${token.id} for ${token.sub} as ${rolesText(token as Grants)}`,
   'token delete': ({ id }) => `Deleted token ${id}`,
 };
 

@@ -39,3 +39,17 @@ test('a spare column is dropped before a final sentence wraps', () => {
   assert.match(shown(120), /^ed +a{36} {2}w{60}$/u);
   assert.match(shown(100), /^ed +w{60}$/u);
 });
+
+test('a terminal shows other times as ages, unless they are IDs', () => {
+  const columns = ['ID', 'ENDED'].map((title) => ({ title, of: () => '2020-01-01T00:00:00.123Z' }));
+  const [, shown = ''] = createTable(columns, { width: 80, bold: String }).render([{}]);
+  assert.match(shown, /^2020-01-01T00:00:00\.123Z {2}\d+y ago$/u);
+});
+
+test('a narrow table drops an unused column, unless later rows may need it', () => {
+  const row = { VALUE: 'v'.repeat(200), CAUSE: '-' };
+  const columns = Object.entries(row).map(([title, text]) => ({ title, of: () => text }));
+  const head = (isComplete: boolean) => createTable(columns, { width: 80, bold: String }).render([row], { isComplete })[0] ?? '';
+  assert.equal(head(true), 'VALUE');
+  assert.match(head(false), /CAUSE/u);
+});

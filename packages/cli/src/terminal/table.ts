@@ -1,5 +1,6 @@
 import { escapeLine } from './escape.ts';
 import { textWidth } from './text-width.cjs';
+import { ageText, toSecond } from './times.ts';
 
 export type Column<Row> = {
   title: string;
@@ -17,6 +18,9 @@ export type TableStyle = {
   bold: (text: string) => string;
 };
 
+/** `isComplete` means that these are all of the rows, so a narrow terminal may drop a column that none of them uses. */
+export type Part = { isComplete?: boolean };
+
 const GAP = '  ';
 /** The minimum width of a truncated column. */
 const LEAST = 8;
@@ -27,13 +31,13 @@ const READABLE = 24;
 // Columns are classified by title, so that a title behaves the same way in every table.
 
 /** The columns that identify a row and get pasted into the next command. They are truncated last. */
-const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT'];
+const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT', 'EVENT ID', 'SERVICE', 'EVENT', 'TOKEN', 'PILLAR'];
 /** If one of these is the last column, the terminal wraps it, because a truncated command or sentence is useless. */
 const WHOLE: readonly string[] = ['COMMAND', 'REASON', 'WHAT'];
-/** On a terminal, these times are shown to the second and are never truncated. */
+/** A terminal shows most times as ages. These belong to logs, so they are exact to the second and never truncated. */
 const TIMES: readonly string[] = ['TIME', 'AT'];
 /** The columns to drop on a narrow terminal, in this order. */
-const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'CHANGED', 'REGISTERED BY', 'SECRET'];
+const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'EVENT ID', 'ENCRYPTIONS', 'CHANGED', 'REGISTERED BY', 'SECRET'];
 
 /** Cells wider than `most` are truncated. */
 type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: number };
@@ -42,18 +46,25 @@ type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: 
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
   let kept: SizedColumn<Row>[] | undefined;
   const cellOf = ({ title, of }: Column<Row>, row: Row) =>
-    style.width !== undefined && TIMES.includes(title) ? of(row).replace(/\.\d+Z$/u, 'Z') : of(row);
+    style.width === undefined ? of(row) : readableTime(title, of(row));
   return {
     /** Formats rows as lines. The first call also returns the header. */
-    render(rows: readonly Row[]): string[] {
+    render(rows: readonly Row[], { isComplete = false }: Part = {}): string[] {
       const cells = rows.map((row) => columns.map((column) => escapeLine(cellOf(column, row))));
       const titles = columns.map((column) => column.title);
-      const places = kept ?? layOut(columns, widest([titles, ...cells]), style.width);
+      const unused = isComplete ? titles.filter((_, at) => cells.every((row) => ['', '-'].includes(row[at] ?? ''))) : [];
+      const places = kept ?? layOut(columns, widest([titles, ...cells]), style.width, unused);
       const head = kept === undefined ? [style.bold(line(titles, places))] : [];
       kept = places;
       return [...head, ...cells.map((row) => line(row, places))];
     },
   };
+}
+
+function readableTime(title: string, text: string): string {
+  if (TIMES.includes(title)) return toSecond(text);
+  // A generation's ID is a time.
+  return NAMING.includes(title) ? text : ageText(text);
 }
 
 function widest(rows: readonly (readonly string[])[]): number[] {
@@ -63,11 +74,12 @@ function widest(rows: readonly (readonly string[])[]): number[] {
   );
 }
 
-/** Fits the table by shrinking long text, dropping spare columns, shrinking short text, and finally shrinking names. */
+/** Fits the table by dropping unused columns, shrinking long text, dropping spare columns, and shrinking the rest. */
 function layOut<Row>(
   columns: readonly Column<Row>[],
   widths: readonly number[],
   room: number | undefined,
+  unused: readonly string[],
 ): SizedColumn<Row>[] {
   let places = columns.map((column, at) => ({
     column,
@@ -76,11 +88,12 @@ function layOut<Row>(
     most: Number.POSITIVE_INFINITY,
   }));
   if (room === undefined) return places;
+  const isOver = (widthOf: (place: SizedColumn<Row>) => number) =>
+    places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
+  if (isOver(({ width }) => width)) places = places.filter(({ column }) => !unused.includes(column.title));
   const whole = places.slice(-1).find(({ column }) => WHOLE.includes(column.title));
   const mayShrink = (place: SizedColumn<Row>) => place !== whole && !TIMES.includes(place.column.title);
   const isText = (place: SizedColumn<Row>) => mayShrink(place) && !NAMING.includes(place.column.title);
-  const isOver = (widthOf: (place: SizedColumn<Row>) => number) =>
-    places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
   for (const title of SPARE) {
     if (isOver((place) => (isText(place) ? Math.min(place.width, READABLE) : place.width)))
       places = places.filter(({ column }) => column.title !== title);

@@ -11,8 +11,11 @@ type Place = WriteOutcome['pillar'];
 /** If the changes need more characters than this, they are only counted. */
 const CHANGES_CHARS = 140;
 
-/** @returns false if nothing was printed, because a script is reading or there is no sentence for this result */
-export async function tellWritten(session: Session, answer: ValueObject): Promise<boolean> {
+/**
+ * @param details lines that follow the sentence, such as a new credential. They are never wrapped.
+ * @returns false if nothing was printed, because a script is reading or there is no sentence for this result
+ */
+export async function tellWritten(session: Session, answer: ValueObject, details: readonly string[] = []): Promise<boolean> {
   const { out, confirmation } = session;
   if (!session.isForPerson) return false;
   const outcomes = session.outcomes.splice(0).map((one) => decodeTree(tolerant(zWriteOutcome), one));
@@ -20,9 +23,14 @@ export async function tellWritten(session: Session, answer: ValueObject): Promis
     await out.line(escapeLine(describeOutcome(outcome)));
     for (const warning of warningsOf(outcome)) out.note(`warning: ${warning}`);
   }
-  if (outcomes.length > 0) return true;
-  if (confirmation !== undefined) await out.line(escapeLine(confirmation(answer)));
-  return confirmation !== undefined;
+  if (outcomes.length === 0) {
+    if (confirmation === undefined) return false;
+    await out.line(escapeLine(confirmation(answer)));
+  }
+  for (const detail of details) await out.line(escapeLine(detail));
+  const next = session.nextStep?.(answer);
+  if (next !== undefined) out.note(`Next: ${next}`);
+  return true;
 }
 
 /** Returns a line such as `nginx:workers 16 -> 32 in web-shop, for 80 minions`. */

@@ -12,7 +12,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'collection create',
     args: (m) => [m.own('shop'), '--name', 'Shops'],
-    shows: /^Created collection \w+-shop\n$/,
+    shows: /^Created collection \w+-shop\nNext: /,
   },
   {
     command: 'collection create',
@@ -40,7 +40,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'master create',
     args: (m) => [m.own('salt'), '--env', 'prod', '--save', path.join(m.dir, 'credentials')],
-    shows: /bridge_key +[A-Za-z0-9+/]{43}=[\s\S]*envs +prod/,
+    shows: /^Created master [\s\S]*bridge_key +[A-Za-z0-9+/]{43}=/,
     async after(m) {
       for (const name of ['token', 'redis-password', 'users.acl']) {
         const file = path.join(m.dir, 'credentials', name);
@@ -49,7 +49,7 @@ export const ESTATE_STEPS: readonly Step[] = [
       }
     },
   },
-  { command: 'master list', args: () => [], shows: /ID +ENVS[\s\S]*-salt +prod/, reads: true },
+  { command: 'master list', args: () => [], shows: /ID +ENVS[\s\S]*-salt +prod/, tells: /-salt +prod/, reads: true },
   {
     command: 'master set',
     args: (m) => [m.own('salt'), '--env', 'prod', '--env', 'stage', '--on-unknown-minion', 'refuse'],
@@ -58,15 +58,15 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'master enrol',
     args: (m) => [m.own('salt'), '--expires-in', '600'],
-    shows: /id +[\w-]+[\s\S]*token +cole_\S{40}/,
+    shows: /^Created enrollment [\s\S]*\ncole_\S{40}/,
   },
   {
     command: 'master token create',
     args: (m) => [m.own('salt'), '--token-lifetime', '3600'],
-    shows: /jti +[\w-]+[\s\S]*token +\S{40}/,
+    shows: /^Created token (?<jti>\S+) [\s\S]*\n\S{40}/,
     keep: { jti: 'jti' },
   },
-  { command: 'master get', args: (m) => [m.own('salt')], shows: /token_ids +\S+, \S+/, reads: true },
+  { command: 'master get', args: (m) => [m.own('salt')], shows: /token_ids +\S+, \S+/, tells: /\S{36} +token/, reads: true },
   {
     command: 'master token delete',
     args: (m) => [m.own('salt'), m.kept.jti ?? '', ...yesIn(m)],
@@ -79,21 +79,21 @@ export const ESTATE_STEPS: readonly Step[] = [
       ...[m.own('shop'), '--type', `order.placed=${path.join(m.dir, '..', 'order.yaml')}`],
       ...['--type', 'order.paid'],
     ],
-    shows: /types +.*order\.placed/,
+    shows: /^Created service \w+-shop/,
   },
   {
     command: 'service list',
     args: () => [],
-    shows: /TYPES[\s\S]*-shop +order\.placed, order\.paid/,
+    shows: /TYPES[\s\S]*-shop +order\.placed, order\.paid/, tells: /-shop +order\.placed, order\.paid/,
     reads: true,
   },
   {
     command: 'service enrol',
     args: (m) => [m.own('shop'), '--expires-in', '600'],
-    shows: /token +cole_\S{40}/,
+    shows: /^Created enrollment (?<id>\S+) [\s\S]*\ncole_\S{40}/,
     keep: { enrolment: 'id' },
   },
-  { command: 'service get', args: (m) => [m.own('shop')], shows: /enrolment_ids +\S{36}/, reads: true },
+  { command: 'service get', args: (m) => [m.own('shop')], shows: /enrolment_ids +\S{36}/, tells: /ENROLLMENT\n\S{36}/, reads: true },
   {
     command: 'service unenrol',
     args: (m) => [m.own('shop'), m.kept.enrolment ?? '', ...yesIn(m)],
@@ -126,7 +126,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'inventory get',
     args: (m) => [m.own('salt'), 'web-2'],
-    shows: /facts +\{"os":\{"name":"Debian"\}\}/,
+    shows: /facts +\{"os":\{"name":"Debian"\}\}/, tells: /name: Debian/,
     reads: true,
   },
   {
@@ -157,7 +157,7 @@ export const ESTATE_STEPS: readonly Step[] = [
     types: YES,
     shows: /is in no collection\n/,
   },
-  { command: 'minion get', args: (m) => [m.own('salt'), 'web-1'], shows: /id +web-1/, reads: true },
+  { command: 'minion get', args: (m) => [m.own('salt'), 'web-1'], shows: /id +web-1/, tells: /^minion +web-1/, reads: true },
   { command: 'minion list', args: () => ['--search', 'EB-'], shows: /MASTER[\s\S]*web-1/, reads: true },
   { command: 'minion list', args: (m) => [m.own('salt')], shows: /MASTER[\s\S]*web-1/, reads: true },
   {
@@ -177,7 +177,7 @@ export const ESTATE_STEPS: readonly Step[] = [
       '--scope',
       'editor:collections=shop;name_prefixes=app_,web_',
     ],
-    shows: /sub +\w+-ann[\s\S]*token +col_/,
+    shows: /^Created token (?<id>\S+) for \w+-ann[\s\S]*\ncol_/,
     keep: { token: 'id' },
   },
   { command: 'token list', args: () => [], shows: /USER +ROLES[\s\S]*-ann +viewer/, reads: true },
@@ -195,9 +195,9 @@ export const ESTATE_STEPS: readonly Step[] = [
     shows: /Created revocation (?<id>\S+)/,
     keep: { revocation: 'id' },
   },
-  { command: 'key list', args: () => [], shows: /KID[\s\S]*active/, reads: true },
+  { command: 'key list', args: () => [], shows: /KID[\s\S]*active/, tells: /active .* ago/, reads: true },
   { command: 'key rotate', args: () => ['pillars'], shows: /Created key version pillars-v/ },
-  { command: 'key rewrap', args: () => ['pillars', '--wait'], shows: /left +0/ },
+  { command: 'key rewrap', args: () => ['pillars', '--wait'], shows: /Every secret is encrypted with pillars-v/ },
   {
     command: 'key min-version',
     args: (m) => ['pillars', '1', ...yesIn(m)],

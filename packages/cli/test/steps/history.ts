@@ -40,7 +40,7 @@ export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'history',
     args: (m) => [m.kept.pid ?? '', '--clock', m.kept.first ?? ''],
-    shows: /op +create/,
+    shows: /op +create/, tells: /change +create/,
     reads: true,
   },
   { command: 'history', args: (m) => [m.kept.pid ?? ''], shows: /update .* More load, 100%/, reads: true },
@@ -157,8 +157,8 @@ export const HISTORY_STEPS: readonly Step[] = [
     shows: /scope +colonnade pillar replace \w+-key --base/,
     reads: true,
   },
-  { command: 'retention show', args: () => [], shows: /keep_versions/, reads: true },
-  { command: 'retention run', args: (m) => yesIn(m), types: YES, shows: /removed +\d+/ },
+  { command: 'retention show', args: () => [], shows: /keep_versions/, tells: /versions kept/, reads: true },
+  { command: 'retention run', args: (m) => yesIn(m), types: YES, shows: /Removed \d+ old version/ },
   {
     command: 'minion move',
     args: (m) => ['salt', m.own('mover'), 'west'],

@@ -10,7 +10,7 @@ export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'hooks list',
     args: () => [],
-    shows: /node-post-acceptance +no +20-say +10-example\.disabled, README\.md/,
+    shows: /node-post-acceptance +no +20-say +10-example\.disabled, README\.md/, tells: /node-post-acceptance +no +20-say +-\n/,
     reads: true,
   },
   {
@@ -51,7 +51,7 @@ export const HOOK_STEPS: readonly Step[] = [
       /node-post-acceptance +error +20-say \(error: exit code 3: hello web-1\) +\/hooks\/node-post-acceptance by bootstrap-admin/,
     reads: true,
   },
-  { command: 'generation run', args: () => [], shows: /generation requested/ },
+  { command: 'generation run', args: () => [], shows: /Requested a generation/ },
   {
     command: 'generation list',
     args: () => ['--limit', '500'],
@@ -61,7 +61,7 @@ export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'generation get',
     args: (m) => [m.kept.generation ?? ''],
-    shows: /updated_count +1[\s\S]*updated +salt\/web-1/,
+    shows: /updated_count +1[\s\S]*updated +salt\/web-1/, tells: /updated +1 minion: salt\/web-1/,
     reads: true,
   },
   {

@@ -100,7 +100,7 @@ export const OPERATE_STEPS: readonly Step[] = [
     command: 'events dead',
     args: () => ['--service', 'shop'],
     shows:
-      /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/,
+      /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/, tells: /order\.placed from shop\nreason +schema_refused: data\.total: must be integer/,
     reads: true,
     json: 'lines',
   },

@@ -12,7 +12,7 @@ export const POLICY_STEPS: readonly Step[] = [
   {
     command: 'technique write',
     args: (m) => [`system/${technique(m)}`, 'motd', ...repository(m)],
-    shows: /action +create/,
+    shows: /^Created /m,
   },
   { command: 'technique check', args: repository, shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
   { command: 'technique list', args: () => [], shows: /motd\/1\.0 +merged +Message +ok/, reads: true },

@@ -32,7 +32,7 @@ export const TASK_STEPS: readonly Step[] = [
   {
     command: 'template get',
     args: (m) => [m.own('deploy'), '--with-defaults'],
-    shows: /applied +version[\s\S]*secrets +key/,
+    shows: /applied +version[\s\S]*secrets +key/, tells: /your defaults +version\nyour secrets +key/,
     reads: true,
   },
   {
@@ -59,16 +59,16 @@ export const TASK_STEPS: readonly Step[] = [
   {
     command: 'task get',
     args: (m) => [m.kept.task ?? ''],
-    shows: /identity_block .*true[\s\S]*pillars .*"version"/,
+    shows: /identity_block .*true[\s\S]*pillars .*"version"/, tells: /identity +file: yes[\s\S]*version +"1\.0"/,
     reads: true,
   },
   {
     command: 'task token',
     args: (m) => [m.kept.task ?? '', '--save', path.join(m.dir, 'again')],
-    shows: /^(?![\s\S]*eyJ)[\s\S]*jti +[\w-]+/,
+    shows: /^(?![\s\S]*eyJ)Created a token for task/,
     after: (m) => assertSaved(path.join(m.dir, 'again', 'token')),
   },
-  { command: 'task token', args: (m) => [m.kept.task ?? ''], shows: /jti +[\w-]+[\s\S]*token +eyJ\S{40}/ },
+  { command: 'task token', args: (m) => [m.kept.task ?? ''], shows: /\neyJ\S{40}/ },
   { command: 'task state', args: (m) => [m.kept.task ?? '', 'running'], shows: /state +running/ },
   { command: 'task state', args: (m) => [m.kept.task ?? '', 'succeeded'], shows: /state +succeeded/ },
   { command: 'task delete', args: (m) => [m.kept.task ?? '', ...yesIn(m)], types: YES, shows: /./ },

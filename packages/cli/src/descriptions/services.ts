@@ -1,0 +1,50 @@
+import type { Answer } from '@colonnade/api-client';
+import { valueToYaml } from '@colonnade/value';
+import { readSubscription, type Subscription } from '../resources/subscribers.ts';
+import type { Session } from '../session.ts';
+import { type Description, ifAny, readDetails } from '../terminal/description.ts';
+import { ageText, timeText } from '../terminal/times.ts';
+
+export async function describeService(service: Answer<'GET /services/:id'>, session: Session): Promise<Description> {
+  const { id, types, enrolment_ids } = service;
+  const state = await readDetails(session.out, 'its backlog', readSubscription(session, service));
+  const schemas = types.map(({ type, schema }) => [`schema of ${type}`, schema === undefined ? undefined : valueToYaml(schema)]);
+  return {
+    fields: {
+      service: id,
+      publishes: ifAny(types.map(({ type }) => type)) ?? 'nothing',
+      receives: service.subscription?.events ?? 'nothing',
+      ...(state && describeSubscription(id, state).fields),
+    },
+    blocks: Object.fromEntries(schemas),
+    tables: [enrolment_ids.map((one) => ({ ENROLLMENT: one }))],
+  };
+}
+
+export function describeSubscription(service: string, subscription: Subscription): Description {
+  const { last_error, last_error_at, dead_letters: dead } = subscription;
+  return {
+    fields: {
+      service,
+      delivery: deliveryText(subscription),
+      receives: subscription.events,
+      scope: subscription.scope,
+      webhook: subscription.webhook,
+      resumes: timeText(subscription.paused_until),
+      'last success': timeText(subscription.last_success_at),
+      'last error': last_error_at === undefined ? last_error : `${ageText(last_error_at)}: ${last_error}`,
+      waiting: subscription.waiting,
+      'waiting for room': subscription.waiting_in_streams || undefined,
+      'first expires': timeText(subscription.first_expires_at),
+      unacknowledged: subscription.unacknowledged,
+      'dead letters': dead > 0 ? `${dead}; see "colonnade events dead --subscriber ${service}"` : dead,
+    },
+  };
+}
+
+/** Says how a subscriber gets its events, and what keeps them from arriving. */
+export function deliveryText(subscription: Subscription): string {
+  const { webhook, paused_until, is_full, last_error_at = '', last_success_at = '' } = subscription;
+  const trouble = paused_until ? ['paused'] : last_error_at > last_success_at ? ['failing'] : [];
+  return [webhook === undefined ? 'inbox' : 'webhook', ...trouble, ...(is_full ? ['full'] : [])].join(', ');
+}

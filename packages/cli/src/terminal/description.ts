@@ -1,0 +1,71 @@
+// Shows one record to a person. Scripts get the API's fields instead.
+import { ColonnadeError } from '@colonnade/contracts';
+import { isMapping, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { escapeLine } from './escape.ts';
+import type { Output } from './output.ts';
+
+type Labeled = Readonly<Record<string, Value | undefined>>;
+
+/** Everything is printed in the order given. Undefined fields, undefined blocks and empty tables are left out. */
+export type Description = {
+  sentences?: readonly string[];
+  fields?: Labeled;
+  /** Text with several lines, such as YAML, by its heading. */
+  blocks?: Readonly<Record<string, string | undefined>>;
+  /** The keys of a table's rows are its headings. */
+  tables?: readonly (readonly Labeled[])[];
+};
+
+export async function printDescription(out: Output, description: Description): Promise<void> {
+  const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
+  for (const sentence of sentences) await out.line(escapeLine(sentence));
+  const known = Object.entries(fields).filter(([, value]) => value !== undefined);
+  await out.fields(known.map(([label, value]) => [label, plainText(value)]));
+  for (const [heading, text] of Object.entries(blocks)) {
+    if (text === undefined) continue;
+    await out.line(`\n${escapeLine(heading)}:`);
+    for (const line of text.trimEnd().split('\n')) await out.line(`  ${escapeLine(line)}`);
+  }
+  for (const rows of tables) {
+    if (rows[0] === undefined) continue;
+    await out.line('');
+    const columns = Object.keys(rows[0]).map((title) => ({ title, of: (row: Labeled) => plainText(row[title]) }));
+    await out.table(columns).add(rows, { isComplete: true });
+  }
+}
+
+/** Describes a record that has no description of its own: its name and state first, and no storage details. */
+export function describeRecord({ id, name, state, clock: _clock, etag: _etag, ...rest }: ValueObject): Description {
+  const others = Object.entries(rest).map(([key, value]) => [labelOf(key), value]);
+  return { fields: { name, id, state, ...Object.fromEntries(others) } };
+}
+
+/** Formats a setting without JSON's punctuation. It hides types, so it is not for a pillar's value. */
+export function plainText(value: Value | undefined): string {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no';
+  if (typeof value === 'string' || value === undefined || value === null) return value || '-';
+  if (Array.isArray(value)) return value.map(plainText).join(', ') || '-';
+  if (!isMapping(value)) return orderedText(value);
+  const parts = Object.entries(value).map(([key, one]) => `${labelOf(key)}: ${plainText(one)}`);
+  return parts.join('; ') || '-';
+}
+
+function labelOf(key: string): string {
+  return key.replace(/^tgt_/u, 'target_').replaceAll('_', ' ');
+}
+
+/** Leaves an empty list out of a description. */
+export function ifAny<T>(list: T[] | undefined): T[] | undefined {
+  return list?.length ? list : undefined;
+}
+
+/** Waits for details that only a person gets. The command works without them, so a failure is only a warning. */
+export async function readDetails<T>(out: Output, what: string, request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+    out.note(`warning: cannot show ${what}: ${thrown.message}`);
+    return undefined;
+  }
+}
