@@ -38,7 +38,7 @@ export const STORES = [
         'and back',
       ],
     ],
-    async run({ out, json }, { options }) {
+    async run({ out, json, isForPerson }, { options }) {
       const { 'from-user': reader, 'to-user': writer, ...more } = options;
       const reading = { ...more, user: reader, 'password-file': more['from-password-file'] };
       const writing = { ...more, user: writer, 'password-file': more['to-password-file'] };
@@ -51,6 +51,7 @@ export const STORES = [
       });
       progress[Symbol.dispose]();
       if (json) return await out.json(fromPlain(report));
+      if (isForPerson) await out.line('Copied the store');
       await out.fields([
         ['from', `tick ${report.from.tick}, incarnation ${report.from.incarnation}`],
         ['to', `tick ${report.to.tick}, incarnation ${report.to.incarnation}`],

@@ -46,8 +46,8 @@ export const KEYS = [
       STATE: ({ state, opens, destroyed_at }) => (opens || destroyed_at !== null ? state : `${state}, blocked`),
       VALUES: { right: 'values' },
       ENCRYPTIONS: { right: 'encryptions' },
-      ACTIVATED: 'active_from',
-      ERASED: 'erased_after',
+      ACTIVATION: 'active_from',
+      ERASURE: 'erased_after',
     },
   }),
   apiCommand('key rotate', {

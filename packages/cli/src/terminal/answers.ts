@@ -135,7 +135,7 @@ export async function show<Shown extends ValueObject>(
   const { out, json, isForPerson } = session;
   if (await tellWritten(session, value)) return;
   if (isForPerson && describe !== undefined) return await printDescription(out, await describe(value, session));
-  await (json ? out.json(value) : out.fields(fields(value)));
+  await (json ? out.json(value) : out.fields(fields(value), { wraps: true }));
 }
 
 /** Prints a response, and sends its warnings to standard error. */

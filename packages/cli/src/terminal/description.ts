@@ -3,6 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { isMapping, orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { escapeLine } from './escape.ts';
 import type { Output } from './output.ts';
+import { timeText } from './times.ts';
 
 type Labeled = Readonly<Record<string, Value | undefined>>;
 
@@ -20,7 +21,7 @@ export async function printDescription(out: Output, description: Description): P
   const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
   for (const sentence of sentences) await out.line(escapeLine(sentence));
   const known = Object.entries(fields).filter(([, value]) => value !== undefined);
-  await out.fields(known.map(([label, value]) => [label, plainText(value)]));
+  await out.fields(known.map(([label, value]) => [label, plainText(value)]), { wraps: true });
   for (const [heading, text] of Object.entries(blocks)) {
     if (text === undefined) continue;
     await out.line(`\n${escapeLine(heading)}:`);
@@ -36,7 +37,7 @@ export async function printDescription(out: Output, description: Description): P
 
 /** Describes a record that has no description of its own: its name and state first, and no storage details. */
 export function describeRecord({ id, name, state, clock: _clock, etag: _etag, ...rest }: ValueObject): Description {
-  const others = Object.entries(rest).map(([key, value]) => [labelOf(key), value]);
+  const others = Object.entries(rest).map(([key, value]) => [labelOf(key.replace(/_at$/u, '')), key.endsWith('_at') && typeof value === 'string' ? timeText(value) : value]);
   return { fields: { name, id, state, ...Object.fromEntries(others) } };
 }
 

@@ -1,7 +1,7 @@
 import { textWidth } from './text-width.cjs';
 
-/** A word with the spaces before it. Quoted text counts as one word, because it is a value or a command to copy. */
-const WORD = / *(?:"(?:[^"\\]|\\.)*"|[^ ])+/gu;
+/** A word with the spaces before it. Quoted text and commands count as one word, because people copy them. */
+const WORD = / *(?:"(?:[^"\\]|\\.)*"|`[^`]*`|colonnade (?:(?![.,;] ).)+|[^ ])+/gu;
 
 /** Breaks text at spaces. A word that is wider than `width` stays whole. */
 export function wrap(text: string, width: number): string[] {
