@@ -98,7 +98,17 @@ export function apiCommand<
   Name extends OperationName = OperationName,
 >(path: string, command: ApiCommand<A, O, Name>): Command {
   const { args, options, calls, find, body, asks, effect, mayBeMissing, ...rest } = command;
-  const { idField = 'id', makesToken, columns, columnsForPerson, query, fields, describe, shows, ...texts } = rest;
+  const {
+    idField = 'id',
+    makesToken,
+    columns,
+    columnsForPerson,
+    query,
+    fields,
+    describe,
+    shows,
+    ...texts
+  } = rest;
   const ifMatch = ETAG_PATHS.get(calls);
   return {
     ...texts,

@@ -1,10 +1,16 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { buffer } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 
-type Recorded = { status: number; headers: http.IncomingHttpHeaders; body: Buffer };
-export type Replay = AsyncDisposable & { url: string; forget(): void };
+type Recorded = { status: number; headers: http.IncomingHttpHeaders; body: string };
+export type Replay = AsyncDisposable & { url: string; forget(): void;
+ /** Leaves these top-level fields out of the responses from now on. */
+ omit(fields: readonly string[]): void };
+
+function withoutField(json: string, field: string): string {
+  return json.includes(`"${field}":`) ? JSON.stringify({ ...JSON.parse(json), [field]: undefined }) : json;
+}
 
 /**
  * Starts a proxy that forwards each request once and then repeats the response, so that several runs of one command
@@ -12,22 +18,26 @@ export type Replay = AsyncDisposable & { url: string; forget(): void };
  */
 export async function startReplay(target: string): Promise<Replay> {
   const recorded = new Map<string, Recorded>();
+  let omitted: readonly string[] = [];
   async function forward(request: http.IncomingMessage): Promise<Recorded> {
     const { method, url, headers } = request;
     const sent = request.pipe(http.request(`${target}${url}`, { method, headers, agent: false }));
     const [response] = (await once(sent, 'response')) as [http.IncomingMessage];
-    return { status: response.statusCode ?? 500, headers: response.headers, body: await buffer(response) };
+    return { status: response.statusCode ?? 500, headers: response.headers, body: await text(response) };
   }
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
     const answer = recorded.get(name) ?? (await forward(request));
     recorded.set(name, answer);
-    response.writeHead(answer.status, { ...answer.headers, connection: 'close' }).end(answer.body);
+    const body = omitted.reduce(withoutField, answer.body);
+    const { 'content-length': _, ...headers } = answer.headers;
+    response.writeHead(answer.status, { ...headers, connection: 'close' }).end(body);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     forget: () => recorded.clear(),
+    omit(fields) { omitted = fields; },
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

@@ -24,6 +24,8 @@ const FILES = {
   'rule.yaml': '{field: os.name, op: eq, value: Debian}',
   'facts.yaml': 'os: {name: Debian}',
 };
+/** The last release's server never sent these, and its CLI prints any field that it gets. */
+const NEW_FIELDS = ['credentials'];
 /** Storage details, URNs, truncated times and leaks. */
 const UNWANTED = /^(?:clock|etag|\w+_(?:ids?|at)) |urn:colonnade|\d{4}-\d\d[\dT:.-]*…|undefined|hunter2/mu;
 
@@ -37,7 +39,7 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
   before(async () => {
     const released = path.join(await installRelease(LAST_RELEASE), 'packages/cli/test/in-process.ts');
     runReleased = (await import(pathToFileURL(released).href)).runInProcess;
-    const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }));
     await loadSample(world.api, world.stack.redis, `${world.stack.dir}/secrets/masters`);
     await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
     replay = owned.use(await startReplay(world.stack.api.url));
@@ -63,21 +65,29 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
     test(line, async () => {
       const words = line.replace(/\$([A-Z]+)/u, (_, name) => kept[name] ?? '').split(' ');
       replay.forget();
+      replay.omit(NEW_FIELDS);
       for (const asked of [words, [...words, '--json'], [...words, '--csv']])
-        assert.deepEqual(await runInProcess(asked, await prepare(asked)), await runReleased(asked, await prepare(asked)));
+        assert.deepEqual(
+          await runInProcess(asked, await prepare(asked)),
+          await runReleased(asked, await prepare(asked)),
+        );
+      replay.omit([]);
       for (const columns of [120, 80]) {
         const screen = await readScreen(words, columns);
         Object.assign(kept, shows.exec(screen)?.groups);
         assert.match(screen, shows);
         assert.doesNotMatch(screen, UNWANTED);
-        if (/ (?:list|get)\b/u.test(line)) assert.doesNotMatch(screen, new RegExp(`^.{${columns + 1}}`, 'mu'));
+        if (/ (?:list|get)\b/u.test(line))
+          assert.doesNotMatch(screen, new RegExp(`^.{${columns + 1}}`, 'mu'));
       }
     });
 
   test('subscription list shows the backlog of each subscriber, and no other service', async () => {
     await waitFor('the event in the inbox', async () => {
       replay.forget();
-      return /DEAD LETTERS\nbilling +shop:order\.\* +inbox +1 +0\n$/u.test(await readScreen(['subscription', 'list'], 80));
+      return /DEAD LETTERS\nbilling +shop:order\.\* +inbox +1 +0\n$/u.test(
+        await readScreen(['subscription', 'list'], 80),
+      );
     });
     const { items } = JSON.parse((await runInProcess(['subscription', 'list', '--json'], options)).stdout);
     assert.partialDeepStrictEqual(items, [{ service: 'billing', backlog: 1, dead_letters: 0 }]);

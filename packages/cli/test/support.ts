@@ -163,7 +163,8 @@ async function runStep(cli: Cli, step: Step, memory: StepContext): Promise<void>
     assert.match(ended.output, step.tells ?? step.shows);
     step.looks?.(ended.output);
     const captured = step.shows.exec(ended.output)?.groups;
-    const record = step.keep && !captured ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout) : captured;
+    const record =
+      step.keep && !captured ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout) : captured;
     keep(step, memory, (field) => record[field]);
   } else {
     const more = { env, ...(step.stdin === undefined ? {} : { stdin: step.stdin }) };

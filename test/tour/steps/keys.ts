@@ -22,10 +22,6 @@ export const keys: Step<Installation> = {
     await shell.run('colonnade key rewrap pillars --wait', 'Every secret is encrypted with pillars-v2');
     await shell.run('colonnade key min-version pillars 2 --yes');
     await master.kill(/^all \d+ requests returned the same pillar$/mu);
-    await shell.run(
-      'colonnade key list',
-      /^pillars +1 .* blocked +0 /mu,
-      /^pillars +2 .* active +[1-9]/mu,
-    );
+    await shell.run('colonnade key list', /^pillars +1 .* blocked +0 /mu, /^pillars +2 .* active +[1-9]/mu);
   },
 };

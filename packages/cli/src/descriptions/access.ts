@@ -14,17 +14,38 @@ export function rolesText({ roles, scoped_roles, inventories_of: master }: Grant
 export function describeCaller(caller: Answer<'GET /whoami'>): Description {
   const { sub, identity, made_by, token_id, permissions } = caller;
   return {
-    fields: { user: sub, roles: rolesText(caller), identity, 'token ID': token_id ?? undefined, 'created by': made_by, permissions },
+    fields: {
+      user: sub,
+      roles: rolesText(caller),
+      identity,
+      'token ID': token_id ?? undefined,
+      'created by': made_by,
+      permissions,
+    },
   };
 }
 
 export function describeRewrap({ state, kid, left, run }: Answer<'GET /keys/:name/rewrap'>): Description {
-  const work = left > 0 ? `${quantity(Number(left), 'secret')} left to move to ${kid}` : `Every secret is encrypted with ${kid}`;
-  const sentences = [state === 'running' ? `${work}; the rewrap is running` : left > 0 ? `${work}; no rewrap is running` : work];
+  const work =
+    left > 0
+      ? `${quantity(Number(left), 'secret')} left to move to ${kid}`
+      : `Every secret is encrypted with ${kid}`;
+  const sentences = [
+    state === 'running'
+      ? `${work}; the rewrap is running`
+      : left > 0
+        ? `${work}; no rewrap is running`
+        : work,
+  ];
   if (run === null) return { sentences };
   const { rewrapped, failed, started_at, by, finished_at } = run;
   return {
     sentences,
-    fields: { rewrapped, failed: failed || undefined, started: timeText(started_at, by), finished: timeText(finished_at) },
+    fields: {
+      rewrapped,
+      failed: failed || undefined,
+      started: timeText(started_at, by),
+      finished: timeText(finished_at),
+    },
   };
 }

@@ -61,7 +61,9 @@ export function describeMinion(minion: Answer<'GET /masters/:master/minions/:id'
   };
 }
 
-export function describeInventory(inventory: Answer<'GET /masters/:master/minions/:id/inventory'>): Description {
+export function describeInventory(
+  inventory: Answer<'GET /masters/:master/minions/:id/inventory'>,
+): Description {
   const { minion_id, state, master, received_at, received_by, facts } = inventory;
   return {
     fields: { minion: minion_id, state, master, received: timeText(received_at, received_by) },

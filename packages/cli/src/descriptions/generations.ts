@@ -16,7 +16,8 @@ export function describeGeneration(generation: Answer<'GET /generations/:id'>): 
       causes: ifAny(generation.causes),
       updated: `${quantity(Number(generation.updated_count), 'minion')}${names}`,
       refresh: generation.refresh,
-      failed: failed_count > 0 ? `${quantity(Number(failed_count), 'minion')}, not told to refresh` : undefined,
+      failed:
+        failed_count > 0 ? `${quantity(Number(failed_count), 'minion')}, not told to refresh` : undefined,
       'not shown': more > 0 ? `${more} more, included in the counts` : undefined,
     },
     tables: [
@@ -29,7 +30,7 @@ export function describeGeneration(generation: Answer<'GET /generations/:id'>): 
 export function describeProgress({ running, is_due, last }: Answer<'GET /generations/current'>): Description {
   const now = running ? `Generation ${running.id} is running` : 'No generation is running';
   const sentences = [
-    `${now}, and ${is_due ? 'another is due' : 'no changes are waiting'}.`,
+    `${now}, and ${is_due ? 'changes are waiting for the next one' : 'no changes are waiting'}.`,
     ...(last === null ? [] : [`The last one started ${ageText(last)}: colonnade generation get ${last}`]),
   ];
   if (running === null) return { sentences };

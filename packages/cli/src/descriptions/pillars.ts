@@ -1,7 +1,7 @@
 import type { Answer } from '@colonnade/api-client';
 import { quantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
-import { type Pillar, SECRET_COLUMN, targetText, valueText } from '../terminal/answers.ts';
+import { type Pillar, SECRET_COLUMN, TARGET_COLUMN, valueText } from '../terminal/answers.ts';
 import type { Description } from '../terminal/description.ts';
 import { durationText, timeText } from '../terminal/times.ts';
 
@@ -36,7 +36,7 @@ function describeValue(pillar: Pillar | Version, more: Description['fields']): D
   const isShort = inline.length <= INLINE_CHARS;
   const fields = {
     pillar: name,
-    target: targetText(pillar),
+    target: TARGET_COLUMN.of(pillar),
     value: isShort ? inline : undefined,
     secret: SECRET_COLUMN.of(pillar),
     hidden: hidden || undefined,
@@ -46,7 +46,11 @@ function describeValue(pillar: Pillar | Version, more: Description['fields']): D
   return { fields, blocks: { value: outline === undefined ? valueToYaml(value) : outlineToYaml(outline) } };
 }
 
-export function describeRetention({ keep_versions, keep_days, run_ms }: Answer<'GET /history/retention'>): Description {
+export function describeRetention({
+  keep_versions,
+  keep_days,
+  run_ms,
+}: Answer<'GET /history/retention'>): Description {
   return {
     fields: {
       'versions kept': keep_versions ?? 'no limit',

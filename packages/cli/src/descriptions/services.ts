@@ -5,10 +5,16 @@ import type { Session } from '../session.ts';
 import { type Description, ifAny, readDetails } from '../terminal/description.ts';
 import { ageText, timeText } from '../terminal/times.ts';
 
-export async function describeService(service: Answer<'GET /services/:id'>, session: Session): Promise<Description> {
+export async function describeService(
+  service: Answer<'GET /services/:id'>,
+  session: Session,
+): Promise<Description> {
   const { id, types, enrolment_ids } = service;
   const state = await readDetails(session.out, 'its backlog', readSubscription(session, service));
-  const schemas = types.map(({ type, schema }) => [`schema of ${type}`, schema === undefined ? undefined : valueToYaml(schema)]);
+  const schemas = types.map(({ type, schema }) => [
+    `schema of ${type}`,
+    schema === undefined ? undefined : valueToYaml(schema),
+  ]);
   return {
     fields: {
       service: id,

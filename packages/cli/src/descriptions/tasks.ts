@@ -34,11 +34,19 @@ export async function describeTask(task: Task, session: Session): Promise<Descri
       expires: task.ended_at === null ? timeText(task.expires_at) : undefined,
       ended: timeText(task.ended_at, task.updated_by),
     },
-    tables: [task.pillars.map(({ pid, name, is_secret }) => ({ PILLAR: name, VALUE: is_secret ? '(secret)' : values.get(pid) }))],
+    tables: [
+      task.pillars.map(({ pid, name, is_secret }) => ({
+        PILLAR: name,
+        VALUE: is_secret ? '(secret)' : values.get(pid),
+      })),
+    ],
   };
 }
 
-async function readValues({ api, out }: Session, { id, pillarenv, pillars }: Task): Promise<Map<string, string>> {
+async function readValues(
+  { api, out }: Session,
+  { id, pillarenv, pillars }: Task,
+): Promise<Map<string, string>> {
   if (pillars.every(({ is_secret }) => is_secret)) return new Map();
   const request = api().readAll('GET /pillars/for-target', { tgt_type: 'task', tgt_id: id, pillarenv });
   const found = await readDetails(out, 'its values', request);
@@ -55,5 +63,8 @@ export function describeTemplate(template: Template): Description {
           'left out': ifAny(template.left_out.map((one) => `${one.name} (${WHY_LEFT_OUT[one.reason]})`)),
         }
       : { changed: timeText(template.updated_at, template.updated_by) };
-  return { fields: { template: id, name: name === id ? undefined : name, ...more }, blocks: { schema: valueToYaml(schema) } };
+  return {
+    fields: { template: id, name: name === id ? undefined : name, ...more },
+    blocks: { schema: valueToYaml(schema) },
+  };
 }

@@ -14,10 +14,11 @@ import {
   type Item,
   type SizeLimits,
 } from '@colonnade/audit-webhook';
-import { ColonnadeError } from '@colonnade/contracts';
-import { fromPlain } from '@colonnade/value';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { fromPlain, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
+import { describeRecord, printDescription } from '../terminal/description.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { readFilter } from './audit-files.ts';
@@ -64,7 +65,7 @@ export const auditReplay = defineCommand({
     ],
     ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'count the records'],
   ],
-  async run({ out, env, json, signal }, { options }) {
+  async run({ out, env, json, isForPerson, signal }, { options }) {
     const tries = countOf('tries', options.tries ?? '5');
     const limits = { ...LIMITS, truncate: options.truncate };
     using poster = createReloadingPoster(options['webhook-config'], () => {});
@@ -113,7 +114,11 @@ export const auditReplay = defineCommand({
     const missing = range === undefined ? [] : await missingSequences(logPath(options, env), range);
     for (const { from, to } of missing) out.note(`sequences ${from} to ${to} are not in the log`);
     if (json) await out.json(fromPlain(result));
-    else
+    else if (isForPerson) {
+      const { sent, ...rest } = result;
+      const details = describeRecord(fromPlain(rest) as ValueObject);
+      await printDescription(out, { sentences: [`Sent ${quantity(sent, 'record')}`], ...details });
+    } else
       await out.fields(Object.entries(result).map(([name, value]) => [name, String(value ?? '-')] as const));
     return result.refused + result.too_large + missing.length === 0 && !skipped ? EXIT.ok : EXIT.differs;
   },

@@ -5,9 +5,9 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { showEvents } from '../resources/event-lists.ts';
 import type { Session } from '../session.ts';
+import { printDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { createTable } from '../terminal/table.ts';
-import { printDescription } from '../terminal/description.ts';
 import { timeText } from '../terminal/times.ts';
 
 export const DEAD_LETTERS = [

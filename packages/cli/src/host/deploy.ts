@@ -6,12 +6,12 @@ import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { describeRecord, printDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
-import { describeRecord, printDescription } from '../terminal/description.ts';
 
 const FILE = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
@@ -68,7 +68,9 @@ export const DEPLOY = [
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
       // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
       if (lost.length + changed.length === 0)
-        return await report(session, 'The secrets folder is complete', { secrets: opened.site.secrets.path('') });
+        return await report(session, 'The secrets folder is complete', {
+          secrets: opened.site.secrets.path(''),
+        });
       if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
       await apply(session, opened, lost, options.yes);
     },
@@ -97,7 +99,10 @@ export const DEPLOY = [
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkRetirement(site, options.renew);
-      await report(session, 'Wrote the files for the hosts', { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
+      await report(session, 'Wrote the files for the hosts', {
+        folder: args.dir,
+        files: deploy.writeFiles(site, args.dir, options.renew),
+      });
       for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
       if (deletes && deploy.plainKeysOf(site).length > 0) {
         deploy.deletePlainKeys(site);
@@ -145,7 +150,9 @@ export const DEPLOY = [
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options);
-      await report(session, `Wrote the files for master ${args.id}`, { folder: await deploy.addMaster(site, args.id) });
+      await report(session, `Wrote the files for master ${args.id}`, {
+        folder: await deploy.addMaster(site, args.id),
+      });
       session.out.note(
         'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
       );
@@ -256,7 +263,11 @@ export const DEPLOY = [
     async run(session, { args }) {
       const { verifyBackup } = await import('@colonnade/deploy');
       const { created_at, version, files } = await verifyBackup(args.dir);
-      await report(session, 'The backup is intact', { created_at, version, intact_files: Object.keys(files).length });
+      await report(session, 'The backup is intact', {
+        created_at,
+        version,
+        intact_files: Object.keys(files).length,
+      });
     },
   }),
 ];
@@ -271,7 +282,10 @@ async function apply(
   const question = deploy.questionOf(plan);
   if (question !== undefined) await confirmEffect(`this would ${question}`, yes);
   const steps = await deploy.apply(site, plan);
-  await report(session, 'Colonnade is deployed', { url: deploy.reachableUrlOf(site), secrets: site.secrets.path('') });
+  await report(session, 'Colonnade is deployed', {
+    url: deploy.reachableUrlOf(site),
+    secrets: site.secrets.path(''),
+  });
   for (const step of steps) session.out.note(step);
   session.out.note(
     `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,
@@ -308,10 +322,15 @@ function operatorTokenOf({ env, chosen }: Session, { secrets }: Installation) {
   return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
 }
 
-async function report({ json, out, isForPerson }: Session, sentence: string, result: Record<string, string | number>): Promise<void> {
+async function report(
+  { json, out, isForPerson }: Session,
+  sentence: string,
+  result: Record<string, string | number>,
+): Promise<void> {
   const fields = Object.entries(result).map(([name, value]) => [name, String(value)] as const);
   if (json) await out.json(fromPlain(result));
-  else if (isForPerson) await printDescription(out, { sentences: [sentence], ...describeRecord(Object.fromEntries(fields)) });
+  else if (isForPerson)
+    await printDescription(out, { sentences: [sentence], ...describeRecord(Object.fromEntries(fields)) });
   else await out.fields(fields);
 }
 

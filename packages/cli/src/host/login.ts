@@ -104,7 +104,10 @@ export const PROFILES = [
         out.note(`warning: commands will use ${winner} instead of this sign-in until you unset it`);
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
-      if (session.isForPerson) return await out.line(escapeLine(`Logged in to ${profile.url}, and saved profile ${name} in ${file}`));
+      if (session.isForPerson)
+        return await out.line(
+          escapeLine(`Logged in to ${profile.url}, and saved profile ${name} in ${file}`),
+        );
       await out.fields([
         ['profile', name],
         ['url', profile.url],

@@ -62,8 +62,10 @@ export async function makeToken(
   const { token, ...rest } = value;
   if (save !== undefined) await saveCredentials(save, { token: textOf(token) });
   const file = save === undefined ? undefined : path.join(save, 'token');
-  const expiry = typeof value.expires_at === 'string' ? `expires ${ageText(value.expires_at)}` : 'never expires';
-  const details = file === undefined
+  const expiry =
+    typeof value.expires_at === 'string' ? `expires ${ageText(value.expires_at)}` : 'never expires';
+  const details =
+    file === undefined
       ? [`The token ${expiry}. Save it now, because it is shown only once:`, '', textOf(token), '']
       : [`The token is in ${file}, and ${expiry}.`];
   if (await tellWritten(session, rest, details)) return;

@@ -1,8 +1,8 @@
 import type { Item, Request } from '@colonnade/api-client';
+import { serviceOfSource } from '@colonnade/contracts';
 import { isMapping, keepJson, partsOfJson, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
 import { type Columns, showPages, textOf } from '../terminal/answers.ts';
-import { serviceOfSource } from '@colonnade/contracts';
 
 type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 
@@ -55,5 +55,8 @@ export function showEvents<Name extends EventList>(
       .callWithJson(name as 'GET /services/:id/dead-letters', { ...request, query } as never)
       .then(keepDigits);
   };
-  return showPages(session, limit, read, { ...(session.isForPerson ? COLUMNS_FOR_PERSON : EVENT_COLUMNS), ...more });
+  return showPages(session, limit, read, {
+    ...(session.isForPerson ? COLUMNS_FOR_PERSON : EVENT_COLUMNS),
+    ...more,
+  });
 }

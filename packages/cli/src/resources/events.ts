@@ -1,11 +1,18 @@
 import { canonicalText } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { allFields, LIMIT_OPTION, type PageRequest, show, showPages, showWarned } from '../terminal/answers.ts';
+import { deliveryText, describeSubscription } from '../descriptions/services.ts';
+import {
+  allFields,
+  LIMIT_OPTION,
+  type PageRequest,
+  show,
+  showPages,
+  showWarned,
+} from '../terminal/answers.ts';
 import { listChange } from '../terminal/losses.ts';
 import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { showEvents } from './event-lists.ts';
-import { deliveryText, describeSubscription } from '../descriptions/services.ts';
 import { backlogOf, readServices, readSubscriptions } from './subscribers.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
@@ -56,7 +63,10 @@ export const EVENTS = [
     calls: 'POST /events/:number/retry-hooks',
     async shows(session, _, { args: { number } }) {
       await show(session, { number }, allFields);
-      if (!session.isForPerson) session.out.note('the hooks are queued; see "colonnade hooks history external-event" for the results');
+      if (!session.isForPerson)
+        session.out.note(
+          'the hooks are queued; see "colonnade hooks history external-event" for the results',
+        );
     },
   }),
   apiCommand('events discard', {
@@ -129,12 +139,14 @@ export const EVENTS = [
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
-    shows: (session, answer, { args: { service } }) => show(session, answer, allFields, () => describeSubscription(service, answer)),
+    shows: (session, answer, { args: { service } }) =>
+      show(session, answer, allFields, () => describeSubscription(service, answer)),
   }),
   defineCommand({
     path: 'subscription list',
     summary: 'list the subscribers, with their backlogs and dead letters',
-    details: 'The backlog counts the events that are waiting, and those that were delivered but not yet acknowledged.',
+    details:
+      'The backlog counts the events that are waiting, and those that were delivered but not yet acknowledged.',
     options: LIMIT_OPTION,
     examples: [['subscription list', 'all of them']],
     run(session, { options: { limit } }) {

@@ -35,13 +35,13 @@ export const exposure = defineCommand({
     const query = await queryOf(session, options);
     const answer = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(answer);
-      await showTableIfAny(session, answer.items, {
-        TARGET: targetText,
-        NAME: 'name',
-        FIELD: 'field',
-        WHY: 'why',
-        COMMAND: 'command',
-      });
+    await showTableIfAny(session, answer.items, {
+      TARGET: targetText,
+      NAME: 'name',
+      FIELD: 'field',
+      WHY: 'why',
+      COMMAND: 'command',
+    });
     if (answer.items.length === 0)
       session.out.note(
         'No current or proposed secret was found. Earlier versions matter only if they are restored.',

@@ -1,9 +1,9 @@
 import type { Answer } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
+import { describeGeneration, describeProgress } from '../descriptions/generations.ts';
 import { allFields, type Field, show, textOf } from '../terminal/answers.ts';
 import { waitForGeneration } from './generation-wait.ts';
-import { describeGeneration, describeProgress } from '../descriptions/generations.ts';
 
 const WAIT_S = 3600;
 

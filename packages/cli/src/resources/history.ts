@@ -5,6 +5,7 @@ import { detailText, viewChange, visibleName } from '@colonnade/value/changes';
 import { isMarker, outlineOf, outlineText } from '@colonnade/value/outline';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
 import {
   allFields,
   type Columns,
@@ -19,7 +20,6 @@ import {
 } from '../terminal/answers.ts';
 import { clip } from '../terminal/table.ts';
 import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
-import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
 
 export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
 export type Diff = Answer<'GET /pillars/:pid/diff'>;
@@ -78,9 +78,12 @@ export const HISTORY = [
       const version = await session
         .api()
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
-      await show(session, version, ({ outline, ...rest }) =>
-        allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
- describeVersion,
+      await show(
+        session,
+        version,
+        ({ outline, ...rest }) =>
+          allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+        describeVersion,
       );
     },
   }),

@@ -140,7 +140,9 @@ function namesIn(list: readonly { name: string }[]): string[] {
 
 /** Leaves out the README and the disabled examples that every folder starts with. */
 function surprisesIn(ignored: Folder['ignored']): string[] {
-  return ignored.filter(({ name }) => !/^README\.md$|-example\.disabled$/u.test(name)).map(({ name, why }) => `${name} (${why})`);
+  return ignored
+    .filter(({ name }) => !/^README\.md$|-example\.disabled$/u.test(name))
+    .map(({ name, why }) => `${name} (${why})`);
 }
 
 /** Older versions of pillar-api send neither `not_run` nor `message`. */

@@ -171,7 +171,8 @@ export async function showReport(
       : { RECORD: ({ line }: Row) => describe(Number(line)) }),
     WHAT: ({ op, code }) => textOf(op ?? code),
     KIND: ({ kind, field }) => textOf(kind ?? field),
-    KEY: ({ key, detail }) => textOf((session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail),
+    KEY: ({ key, detail }) =>
+      textOf((session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail),
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };

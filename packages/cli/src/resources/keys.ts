@@ -2,12 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Answer } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeRewrap } from '../descriptions/access.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, show } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
-import { describeRewrap } from '../descriptions/access.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;
@@ -43,7 +43,8 @@ export const KEYS = [
       KEY: 'name',
       VERSION: 'version',
       ID: 'kid',
-      STATE: ({ state, opens, destroyed_at }) => (opens || destroyed_at !== null ? state : `${state}, blocked`),
+      STATE: ({ state, opens, destroyed_at }) =>
+        opens || destroyed_at !== null ? state : `${state}, blocked`,
       VALUES: { right: 'values' },
       ENCRYPTIONS: { right: 'encryptions' },
       ACTIVATION: 'active_from',

@@ -1,13 +1,13 @@
+import type { Answer } from '@colonnade/api-client';
 import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeMaster } from '../descriptions/estate.ts';
 import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
 import { allFields, show } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
-import { tellWritten } from '../terminal/written.ts';
-import { type Answer } from '@colonnade/api-client';
 import { ageText } from '../terminal/times.ts';
-import { describeMaster } from '../descriptions/estate.ts';
+import { tellWritten } from '../terminal/written.ts';
 
 const args = { id: { help: 'logical master' } } as const;
 const options = {
@@ -126,7 +126,12 @@ export const MASTERS = [
     examples: [['master list', 'all of them']],
     calls: 'GET /masters',
     columns: { ID: 'id', ENVS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: 'token_ids' },
-    columnsForPerson: { ID: 'id', ENVIRONMENTS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: ({ token_ids }) => String(token_ids.length) },
+    columnsForPerson: {
+      ID: 'id',
+      ENVIRONMENTS: 'envs',
+      'UNKNOWN MINIONS': 'on_unknown_minion',
+      TOKENS: ({ token_ids }) => String(token_ids.length),
+    },
   }),
   defineCommand({
     path: 'master set',
@@ -189,7 +194,11 @@ function credentialLines({ token, bridge }: Answer<'POST /masters'>, folder: str
   const settings = [`  redis_user      ${user}`, ...(key === undefined ? [] : [`  bridge_key      ${key}`])];
   const expiry = `The token expires ${ageText(token.expires_at)}.`;
   if (folder !== undefined)
-    return [`Its token, redis-password and users.acl are in the folder ${folder}.`, `${expiry} Salt also needs:`, ...settings];
+    return [
+      `Its token, redis-password and users.acl are in the folder ${folder}.`,
+      `${expiry} Salt also needs:`,
+      ...settings,
+    ];
   return [
     `${expiry} Save these now, because they are shown only once:`,
     `  token           ${token.token}`,

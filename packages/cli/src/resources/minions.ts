@@ -3,13 +3,13 @@ import { INVENTORY_STATES, MINION_STATES } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeInventory, describeMinion } from '../descriptions/estate.ts';
 import { usageError } from '../errors.ts';
 import { LIMIT_OPTION, show, showPages, showWarned, tellWarnings, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
 import { spanOf } from '../terminal/option-values.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
-import { describeInventory, describeMinion } from '../descriptions/estate.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 

@@ -11,6 +11,7 @@ import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
+import type { Session } from '../session.ts';
 import {
   type Field,
   LIMIT_OPTION,
@@ -21,10 +22,9 @@ import {
   textOf,
 } from '../terminal/answers.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { ageText } from '../terminal/times.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
-import { type Session } from '../session.ts';
-import { ageText } from '../terminal/times.ts';
 
 const AUDIT_COLUMNS = {
   TIME: 'at',
@@ -42,6 +42,15 @@ const AUDIT_SENTENCES = {
   STATUS: 'status',
   WHAT: (entry: Answer<'GET /audit'>['items'][number]) =>
     tellAction({ ...entry, status: Number(entry.status) }),
+} as const;
+
+const CHANGE_COLUMNS = {
+  BY: 'by',
+  OP: 'op',
+  TARGET: TARGET_COLUMN,
+  NAME: 'name',
+  BEFORE: ({ previous }: { previous?: Version | undefined }) => versionText(previous),
+  AFTER: versionText,
 } as const;
 
 export const OVERVIEW = [
@@ -122,15 +131,8 @@ export const OVERVIEW = [
     examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
     calls: 'GET /masters/:master/minions/:id/changes',
     query: ({ options }) => spanOf(options),
-    columns: {
-      TIME: 'at',
-      BY: 'by',
-      OP: 'op',
-      TARGET: TARGET_COLUMN,
-      NAME: 'name',
-      BEFORE: ({ previous }) => versionText(previous),
-      AFTER: versionText,
-    },
+    columns: { TIME: 'at', ...CHANGE_COLUMNS },
+    columnsForPerson: { WHEN: 'at', ...CHANGE_COLUMNS },
   }),
   apiCommand('minion count', {
     summary: 'count the minions of each master and collection',

@@ -14,6 +14,7 @@ import {
 } from '@colonnade/value/outline';
 import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
 import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -40,7 +41,6 @@ import {
 } from './outline-write.ts';
 import { warnOfStringField } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
-import { describePillar } from '../descriptions/pillars.ts';
 
 const TAG_DETAILS =
   'YAML may use the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate, !remove and !!binary. Standard input, --value and .sls files are parsed as YAML only with --as yaml. An empty !secret keeps the secret field stored at that path; in a list, or for a new field, the command prompts for the value.';
@@ -101,7 +101,8 @@ export const PILLAR_VALUES = [
     ],
     calls: 'GET /pillars/:pid',
     async shows(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
-      if (field === undefined && !isValueOnly) return await show(session, pillar, pillarFields, describePillar);
+      if (field === undefined && !isValueOnly)
+        return await show(session, pillar, pillarFields, describePillar);
       const text =
         field === undefined
           ? orderedText(pillar.outline === undefined ? pillar.value : withoutState(pillar.outline))

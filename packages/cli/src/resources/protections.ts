@@ -4,8 +4,8 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, textOf } from '../terminal/answers.ts';
-import { countOf } from '../terminal/option-values.ts';
 import { describeRecord } from '../terminal/description.ts';
+import { countOf } from '../terminal/option-values.ts';
 
 type Protection = Answer<'GET /protections/:id'>;
 

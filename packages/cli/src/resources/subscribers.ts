@@ -1,18 +1,26 @@
 import type { Answer, Item } from '@colonnade/api-client';
 import type { Session } from '../session.ts';
+import type { PageRequest } from '../terminal/answers.ts';
 import { withinRate } from '../within-rate.ts';
-import { type PageRequest } from '../terminal/answers.ts';
 
 type Service = Item<'GET /services'>;
 export type Subscription = Answer<'GET /services/:id/subscription'>;
 
 /** Returns undefined if the service has no subscription, or if it was deleted in the meantime. */
-export async function readSubscription(session: Session, { id, subscription }: Service): Promise<Subscription | undefined> {
+export async function readSubscription(
+  session: Session,
+  { id, subscription }: Service,
+): Promise<Subscription | undefined> {
   if (subscription === undefined) return undefined;
-  return await withinRate(session, () => session.api().tryCall('GET /services/:id/subscription', { params: { id } }));
+  return await withinRate(session, () =>
+    session.api().tryCall('GET /services/:id/subscription', { params: { id } }),
+  );
 }
 
-export async function readSubscriptions(session: Session, services: readonly Service[]): Promise<(Subscription & { service: string })[]> {
+export async function readSubscriptions(
+  session: Session,
+  services: readonly Service[],
+): Promise<(Subscription & { service: string })[]> {
   const found = [];
   for (const service of services) {
     const subscription = await readSubscription(session, service);
@@ -21,8 +29,13 @@ export async function readSubscriptions(session: Session, services: readonly Ser
   return found;
 }
 
-export function readServices(session: Session, { limit, cursor }: PageRequest): Promise<Answer<'GET /services'>> {
-  return withinRate(session, () => session.api().call('GET /services', { query: { limit: String(limit), cursor } }));
+export function readServices(
+  session: Session,
+  { limit, cursor }: PageRequest,
+): Promise<Answer<'GET /services'>> {
+  return withinRate(session, () =>
+    session.api().call('GET /services', { query: { limit: String(limit), cursor } }),
+  );
 }
 
 /** Counts the events that a subscriber has yet to acknowledge, wherever they wait. Older servers count only the inbox. */

@@ -1,6 +1,7 @@
 import type { Body } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeTask, taskStateText } from '../descriptions/tasks.ts';
 import { usageError } from '../errors.ts';
 import { type NamedMinion, resolveMinion } from '../find-master.ts';
 import { checkFolder, saveToken } from '../host/token-files.ts';
@@ -8,7 +9,6 @@ import { allFields, show, textOf } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
 import { tellWritten } from '../terminal/written.ts';
-import { describeTask, taskStateText } from '../descriptions/tasks.ts';
 
 /** The file's contents are cast to this type unchecked, because the API validates them. */
 type IdentityBlock = Body<'POST /tasks'>['identity'];
@@ -127,7 +127,14 @@ export const TASKS = [
       CREATED: 'created_at',
       ENDED: 'ended_at',
     },
-    columnsForPerson: { ID: 'id', TEMPLATE: 'tpl_id', STATE: taskStateText, BY: 'created_by', CREATED: 'created_at', ENDED: 'ended_at' },
+    columnsForPerson: {
+      ID: 'id',
+      TEMPLATE: 'tpl_id',
+      STATE: taskStateText,
+      BY: 'created_by',
+      CREATED: 'created_at',
+      ENDED: 'ended_at',
+    },
   }),
   apiCommand('task state', {
     summary: 'report that a task is running or has ended',

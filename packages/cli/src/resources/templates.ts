@@ -1,9 +1,9 @@
 import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeTemplate } from '../descriptions/tasks.ts';
 import { allFields, PILLAR_COLUMNS, show, showTable, valueText } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven } from '../terminal/option-values.ts';
-import { describeTemplate } from '../descriptions/tasks.ts';
 
 const args = { id: { help: 'template' } } as const;
 
@@ -81,7 +81,12 @@ export const TEMPLATES = [
       const name = options['with-defaults']
         ? 'GET /tasks/template/:tpl_id/with-defaults'
         : 'GET /tasks/templates/:tpl_id';
-      await show(session, await session.api().call(name, { params: { tpl_id: args.id } }), allFields, describeTemplate);
+      await show(
+        session,
+        await session.api().call(name, { params: { tpl_id: args.id } }),
+        allFields,
+        describeTemplate,
+      );
     },
   }),
   apiCommand('template list', {

@@ -1,12 +1,12 @@
 import type { Item } from '@colonnade/api-client';
 import { ROLES, type ScopedRole } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
+import { describeCaller, rolesText } from '../descriptions/access.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
-import { describeCaller, rolesText } from '../descriptions/access.ts';
 
 export const TOKENS = [
   apiCommand('limits', {

@@ -1,14 +1,14 @@
 import type { Answer, Item, Request } from '@colonnade/api-client';
-import { LIMITS, type OperationName } from '@colonnade/contracts';
+import { LIMITS, type OperationName, parseEnv } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { mayGiveSecret, outlineText } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
+import { type Description, describeRecord, plainText, printDescription } from './description.ts';
 import { escapeLine } from './escape.ts';
 import { countOf } from './option-values.ts';
 import type { Column } from './table.ts';
 import { tellWritten } from './written.ts';
-import { type Description, describeRecord, plainText, printDescription } from './description.ts';
 
 export type Pillar = Answer<'GET /pillars/:pid'>;
 /** One line of a result: a name and its formatted value. */
@@ -94,7 +94,7 @@ export const SECRET_COLUMN = {
 };
 
 /** Scripts look for `root` in this column, so only a terminal shows `base`. */
-export const TARGET_COLUMN = { of: targetText, piped: scriptTarget, csv: scriptTarget };
+export const TARGET_COLUMN = { of: shortTarget, piped: scriptTarget, csv: scriptTarget };
 
 /** Outlines are masked in CSV, because importing the file would store their tags as strings. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
@@ -108,6 +108,11 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
 };
 
 export type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
+
+function shortTarget(place: Place): string {
+  const env = place.tgt_type === 'minion' ? parseEnv(place.pillarenv) : undefined;
+  return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : targetText(place);
+}
 
 function scriptTarget(place: Place): string {
   const text = targetText(place);
@@ -134,7 +139,8 @@ export async function show<Shown extends ValueObject>(
 ): Promise<void> {
   const { out, json, isForPerson } = session;
   if (await tellWritten(session, value)) return;
-  if (isForPerson && describe !== undefined) return await printDescription(out, await describe(value, session));
+  if (isForPerson && describe !== undefined)
+    return await printDescription(out, await describe(value, session));
   await (json ? out.json(value) : out.fields(fields(value), { wraps: true }));
 }
 

@@ -1,9 +1,9 @@
+import { quantity } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { Command, Given } from '../command.ts';
-import { textOf } from './answers.ts';
-import { quantity } from '@colonnade/contracts';
-import { ageText } from './times.ts';
 import { type Grants, rolesText } from '../descriptions/access.ts';
+import { textOf } from './answers.ts';
+import { ageText } from './times.ts';
 
 type Confirm = (args: Given['args'], answer: ValueObject) => string;
 
@@ -14,12 +14,17 @@ const memberships: Confirm = ({ id }, { collections, rule_collections: ruled }) 
   return `Minion ${id} is in ${all.length === 0 ? 'no collection' : all.join(', ')}`;
 };
 
-const deadLetters = (verb: string): Confirm => ({ service }, { count }) =>
-  Number(count) === 0 ? `Found no dead letters of ${service}` : `${verb} ${quantity(Number(count), 'dead letter')} of ${service}`;
+const deadLetters =
+  (verb: string): Confirm =>
+  ({ service }, { count }) =>
+    Number(count) === 0
+      ? `Found no dead letters of ${service}`
+      : `${verb} ${quantity(Number(count), 'dead letter')} of ${service}`;
 
 /** The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. */
 const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
-  'bus exchange': (_, { key_file, accounts_file }) => `The exchange's key is in ${key_file}, and its accounts are in ${accounts_file}`,
+  'bus exchange': (_, { key_file, accounts_file }) =>
+    `The exchange's key is in ${key_file}, and its accounts are in ${accounts_file}`,
   'ca create': ({ name }) => `Created CA ${name}`,
   'ca rotate': ({ name }, { state }) => `CA ${name} is now in the state ${state}`,
   'collection create': ({ id }, { parent_id }) =>
@@ -70,7 +75,8 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'repository set': ({ name }) => `Saved repository ${name}`,
   'repository trust': ({ name }) => `Saved the CI rules of repository ${name}`,
   'repository untrust': ({ name }) => `Saved the CI rules of repository ${name}`,
-  'retention run': (_, { removed, finished }) => `Removed ${quantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
+  'retention run': (_, { removed, finished }) =>
+    `Removed ${quantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
   'review disable': () => 'Reviews are disabled',
   'review enable': () => 'Reviews are enabled',
   'revocation create': (_, { id }) => `Created revocation ${id}`,
@@ -91,7 +97,8 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'task state': ({ id }, { state }) => `Task ${id} is now in the state ${state}`,
   'task token': ({ id }) => `Created a token for task ${id}`,
   'technique delete': (_, { path }) => `Deleted ${path}`,
-  'technique init': (_, { repository, new_hooks: hooks }) => `Set up ${repository} (new hooks: ${textOf(hooks)})`,
+  'technique init': (_, { repository, new_hooks: hooks }) =>
+    `Set up ${repository} (new hooks: ${textOf(hooks)})`,
   'technique write': (_, { action, path }) => `${action === 'create' ? 'Created' : 'Updated'} ${path}`,
   'template create': ({ id }) => `Created template ${id}`,
   'template delete': ({ id }) => `Deleted template ${id}`,

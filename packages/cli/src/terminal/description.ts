@@ -21,7 +21,10 @@ export async function printDescription(out: Output, description: Description): P
   const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
   for (const sentence of sentences) await out.line(escapeLine(sentence));
   const known = Object.entries(fields).filter(([, value]) => value !== undefined);
-  await out.fields(known.map(([label, value]) => [label, plainText(value)]), { wraps: true });
+  await out.fields(
+    known.map(([label, value]) => [label, plainText(value)]),
+    { wraps: true },
+  );
   for (const [heading, text] of Object.entries(blocks)) {
     if (text === undefined) continue;
     await out.line(`\n${escapeLine(heading)}:`);
@@ -30,14 +33,27 @@ export async function printDescription(out: Output, description: Description): P
   for (const rows of tables) {
     if (rows[0] === undefined) continue;
     await out.line('');
-    const columns = Object.keys(rows[0]).map((title) => ({ title, of: (row: Labeled) => plainText(row[title]) }));
+    const columns = Object.keys(rows[0]).map((title) => ({
+      title,
+      of: (row: Labeled) => plainText(row[title]),
+    }));
     await out.table(columns).add(rows, { isComplete: true });
   }
 }
 
 /** Describes a record that has no description of its own: its name and state first, and no storage details. */
-export function describeRecord({ id, name, state, clock: _clock, etag: _etag, ...rest }: ValueObject): Description {
-  const others = Object.entries(rest).map(([key, value]) => [labelOf(key.replace(/_at$/u, '')), key.endsWith('_at') && typeof value === 'string' ? timeText(value) : value]);
+export function describeRecord({
+  id,
+  name,
+  state,
+  clock: _clock,
+  etag: _etag,
+  ...rest
+}: ValueObject): Description {
+  const others = Object.entries(rest).map(([key, value]) => [
+    labelOf(key.replace(/_at$/u, '')),
+    key.endsWith('_at') && typeof value === 'string' ? timeText(value) : value,
+  ]);
   return { fields: { name, id, state, ...Object.fromEntries(others) } };
 }
 

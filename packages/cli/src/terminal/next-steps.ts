@@ -5,7 +5,9 @@ type Suggest = (given: Given['args'] & Given['options'], answer: ValueObject) =>
 
 /** Builds a command line that can be pasted into a shell, whatever characters its values contain. */
 function colonnade(parts: TemplateStringsArray, ...values: unknown[]): string {
-  const words = values.map(String).map((one) => (/^[\w./:@,-]+$/u.test(one) ? one : `'${one.replaceAll("'", "'\\''")}'`));
+  const words = values
+    .map(String)
+    .map((one) => (/^[\w./:@,-]+$/u.test(one) ? one : `'${one.replaceAll("'", "'\\''")}'`));
   return `colonnade ${String.raw(parts, ...words)}`;
 }
 
@@ -20,7 +22,8 @@ const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
   'events retry-hooks': () => colonnade`hooks history --event external-event`,
   'inventory send': ({ master, id }, { state }) =>
     state === 'pending' ? colonnade`minion set ${master} ${id}` : undefined,
-  'key rotate': ({ name }) => (name === 'pillars' ? colonnade`key rewrap pillars --wait` : colonnade`key list`),
+  'key rotate': ({ name }) =>
+    name === 'pillars' ? colonnade`key rewrap pillars --wait` : colonnade`key list`,
   'master create': () => colonnade`master module DIR`,
   'minion add': explain,
   'minion remove': explain,
@@ -36,7 +39,8 @@ const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
   'subscription set': (given, answer) =>
     answer.webhook ? colonnade`subscription secret ${given.service}` : getSubscription(given, answer),
   'task create': (_, { id }) => colonnade`task state ${id} running`,
-  'task state': ({ id }, { state }) => (state === 'running' ? colonnade`task state ${id} succeeded` : undefined),
+  'task state': ({ id }, { state }) =>
+    state === 'running' ? colonnade`task state ${id} succeeded` : undefined,
   'technique init': ({ repository }) =>
     repository === undefined ? undefined : colonnade`technique write PATH DIR --repository ${repository}`,
   'template create': ({ id }) => colonnade`task create ${id} --minion MINION --values FILE`,
@@ -46,6 +50,9 @@ const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
   },
 };
 
-export function nextStepOf({ path }: Command, { args, options }: Given): (answer: ValueObject) => string | undefined {
+export function nextStepOf(
+  { path }: Command,
+  { args, options }: Given,
+): (answer: ValueObject) => string | undefined {
   return (answer) => NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], answer);
 }

@@ -49,7 +49,8 @@ test('a terminal shows other times as ages, unless they are IDs', () => {
 test('a narrow table drops an unused column, unless later rows may need it', () => {
   const row = { VALUE: 'v'.repeat(200), CAUSE: '-' };
   const columns = Object.entries(row).map(([title, text]) => ({ title, of: () => text }));
-  const head = (isComplete: boolean) => createTable(columns, { width: 80, bold: String }).render([row], { isComplete })[0] ?? '';
+  const head = (isComplete: boolean) =>
+    createTable(columns, { width: 80, bold: String }).render([row], { isComplete })[0] ?? '';
   assert.equal(head(true), 'VALUE');
   assert.match(head(false), /CAUSE/u);
 });

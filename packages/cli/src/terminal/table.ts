@@ -31,13 +31,35 @@ const READABLE = 24;
 // Columns are classified by title, so that a title behaves the same way in every table.
 
 /** The columns that identify a row and get pasted into the next command. They are truncated last. */
-const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT', 'EVENT ID', 'SERVICE', 'EVENT', 'TOKEN', 'PILLAR'];
+const NAMING: readonly string[] = [
+  'ID',
+  'PID',
+  'AUDIT ID',
+  'NAME',
+  'MASTER',
+  'MINION',
+  'KEY',
+  'OBJECT',
+  'EVENT ID',
+  'SERVICE',
+  'EVENT',
+  'TOKEN',
+  'PILLAR',
+];
 /** If one of these is the last column, the terminal wraps it, because a truncated command or sentence is useless. */
 const WHOLE: readonly string[] = ['COMMAND', 'REASON', 'WHAT'];
 /** A terminal shows most times as ages. These belong to logs, so they are exact to the second and never truncated. */
 const TIMES: readonly string[] = ['TIME', 'AT'];
 /** The columns to drop on a narrow terminal, in this order. */
-const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'EVENT ID', 'ENCRYPTIONS', 'CHANGED', 'REGISTERED BY', 'SECRET'];
+const SPARE: readonly string[] = [
+  'PID',
+  'AUDIT ID',
+  'EVENT ID',
+  'ENCRYPTIONS',
+  'CHANGED',
+  'REGISTERED BY',
+  'SECRET',
+];
 
 /** Cells wider than `most` are truncated. */
 type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: number };
@@ -52,7 +74,9 @@ export function createTable<Row>(columns: readonly Column<Row>[], style: TableSt
     render(rows: readonly Row[], { isComplete = false }: Part = {}): string[] {
       const cells = rows.map((row) => columns.map((column) => escapeLine(cellOf(column, row))));
       const titles = columns.map((column) => column.title);
-      const unused = isComplete ? titles.filter((_, at) => cells.every((row) => ['', '-'].includes(row[at] ?? ''))) : [];
+      const unused = isComplete
+        ? titles.filter((_, at) => cells.every((row) => ['', '-'].includes(row[at] ?? '')))
+        : [];
       const places = kept ?? layOut(columns, widest([titles, ...cells]), style.width, unused);
       const head = kept === undefined ? [style.bold(line(titles, places))] : [];
       kept = places;

@@ -15,7 +15,11 @@ const CHANGES_CHARS = 140;
  * @param details lines that follow the sentence, such as a new credential. They are never wrapped.
  * @returns false if nothing was printed, because a script is reading or there is no sentence for this result
  */
-export async function tellWritten(session: Session, answer: ValueObject, details: readonly string[] = []): Promise<boolean> {
+export async function tellWritten(
+  session: Session,
+  answer: ValueObject,
+  details: readonly string[] = [],
+): Promise<boolean> {
   const { out, confirmation } = session;
   if (!session.isForPerson) return false;
   const outcomes = session.outcomes.splice(0).map((one) => decodeTree(tolerant(zWriteOutcome), one));

@@ -49,7 +49,13 @@ export const ESTATE_STEPS: readonly Step[] = [
       }
     },
   },
-  { command: 'master list', args: () => [], shows: /ID +ENVS[\s\S]*-salt +prod/, tells: /-salt +prod/, reads: true },
+  {
+    command: 'master list',
+    args: () => [],
+    shows: /ID +ENVS[\s\S]*-salt +prod/,
+    tells: /-salt +prod/,
+    reads: true,
+  },
   {
     command: 'master set',
     args: (m) => [m.own('salt'), '--env', 'prod', '--env', 'stage', '--on-unknown-minion', 'refuse'],
@@ -66,7 +72,13 @@ export const ESTATE_STEPS: readonly Step[] = [
     shows: /^Created token (?<jti>\S+) [\s\S]*\n\S{40}/,
     keep: { jti: 'jti' },
   },
-  { command: 'master get', args: (m) => [m.own('salt')], shows: /token_ids +\S+, \S+/, tells: /\S{36} +token/, reads: true },
+  {
+    command: 'master get',
+    args: (m) => [m.own('salt')],
+    shows: /token_ids +\S+, \S+/,
+    tells: /\S{36} +token/,
+    reads: true,
+  },
   {
     command: 'master token delete',
     args: (m) => [m.own('salt'), m.kept.jti ?? '', ...yesIn(m)],
@@ -84,7 +96,8 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'service list',
     args: () => [],
-    shows: /TYPES[\s\S]*-shop +order\.placed, order\.paid/, tells: /-shop +order\.placed, order\.paid/,
+    shows: /TYPES[\s\S]*-shop +order\.placed, order\.paid/,
+    tells: /-shop +order\.placed, order\.paid/,
     reads: true,
   },
   {
@@ -93,7 +106,13 @@ export const ESTATE_STEPS: readonly Step[] = [
     shows: /^Created enrollment (?<id>\S+) [\s\S]*\ncole_\S{40}/,
     keep: { enrolment: 'id' },
   },
-  { command: 'service get', args: (m) => [m.own('shop')], shows: /enrolment_ids +\S{36}/, tells: /ENROLLMENT\n\S{36}/, reads: true },
+  {
+    command: 'service get',
+    args: (m) => [m.own('shop')],
+    shows: /enrolment_ids +\S{36}/,
+    tells: /ENROLLMENT\n\S{36}/,
+    reads: true,
+  },
   {
     command: 'service unenrol',
     args: (m) => [m.own('shop'), m.kept.enrolment ?? '', ...yesIn(m)],
@@ -126,7 +145,8 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'inventory get',
     args: (m) => [m.own('salt'), 'web-2'],
-    shows: /facts +\{"os":\{"name":"Debian"\}\}/, tells: /name: Debian/,
+    shows: /facts +\{"os":\{"name":"Debian"\}\}/,
+    tells: /name: Debian/,
     reads: true,
   },
   {
@@ -157,7 +177,13 @@ export const ESTATE_STEPS: readonly Step[] = [
     types: YES,
     shows: /is in no collection\n/,
   },
-  { command: 'minion get', args: (m) => [m.own('salt'), 'web-1'], shows: /id +web-1/, tells: /^minion +web-1/, reads: true },
+  {
+    command: 'minion get',
+    args: (m) => [m.own('salt'), 'web-1'],
+    shows: /id +web-1/,
+    tells: /^minion +web-1/,
+    reads: true,
+  },
   { command: 'minion list', args: () => ['--search', 'EB-'], shows: /MASTER[\s\S]*web-1/, reads: true },
   { command: 'minion list', args: (m) => [m.own('salt')], shows: /MASTER[\s\S]*web-1/, reads: true },
   {
@@ -197,7 +223,11 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   { command: 'key list', args: () => [], shows: /KID[\s\S]*active/, tells: /active .* ago/, reads: true },
   { command: 'key rotate', args: () => ['pillars'], shows: /Created key version pillars-v/ },
-  { command: 'key rewrap', args: () => ['pillars', '--wait'], shows: /Every secret is encrypted with pillars-v/ },
+  {
+    command: 'key rewrap',
+    args: () => ['pillars', '--wait'],
+    shows: /Every secret is encrypted with pillars-v/,
+  },
   {
     command: 'key min-version',
     args: (m) => ['pillars', '1', ...yesIn(m)],

@@ -40,7 +40,8 @@ export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'history',
     args: (m) => [m.kept.pid ?? '', '--clock', m.kept.first ?? ''],
-    shows: /op +create/, tells: /change +create/,
+    shows: /op +create/,
+    tells: /change +create/,
     reads: true,
   },
   { command: 'history', args: (m) => [m.kept.pid ?? ''], shows: /update .* More load, 100%/, reads: true },

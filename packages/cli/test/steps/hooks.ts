@@ -10,7 +10,8 @@ export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'hooks list',
     args: () => [],
-    shows: /node-post-acceptance +no +20-say +10-example\.disabled, README\.md/, tells: /node-post-acceptance +no +20-say +-\n/,
+    shows: /node-post-acceptance +no +20-say +10-example\.disabled, README\.md/,
+    tells: /node-post-acceptance +no +20-say +-\n/,
     reads: true,
   },
   {
@@ -61,7 +62,8 @@ export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'generation get',
     args: (m) => [m.kept.generation ?? ''],
-    shows: /updated_count +1[\s\S]*updated +salt\/web-1/, tells: /updated +1 minion: salt\/web-1/,
+    shows: /updated_count +1[\s\S]*updated +salt\/web-1/,
+    tells: /updated +1 minion: salt\/web-1/,
     reads: true,
   },
   {

@@ -100,14 +100,15 @@ export const OPERATE_STEPS: readonly Step[] = [
     command: 'events dead',
     args: () => ['--service', 'shop'],
     shows:
-      /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/, tells: /order\.placed from shop\nreason +schema_refused: data\.total: must be integer/,
+      /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/,
+    tells: /order\.placed from shop\nreason +schema_refused: data\.total: must be integer/,
     reads: true,
     json: 'lines',
   },
   {
     command: 'audit replay',
     args: (m) => ['--verb', 'create', '--webhook-config', m.kept.webhook ?? '', '--qps', '1000'],
-    shows: /sent +[1-9]/,
+    shows: /Sent [1-9]/,
   },
   {
     command: 'store copy',

@@ -31,7 +31,8 @@ export const PILLAR_STEPS: readonly Step[] = [
   {
     command: 'pillar get',
     args: (m) => [m.own('motd'), '--root'],
-    shows: /tgt_type +root/, tells: /target +base/,
+    shows: /tgt_type +root/,
+    tells: /target +base/,
     reads: true,
     keep: { pid: 'pid' },
   },
@@ -126,7 +127,13 @@ export const PILLAR_STEPS: readonly Step[] = [
     types: [{ expect: '', send: 'level: 31\r\u0004' }],
     shows: /-level = \{"level": 31\} in minion web-1/,
   },
-  { command: 'pillar used-by', args: (m) => [m.own('motd')], shows: /REFERS TO/, tells: /Nothing found/, reads: true },
+  {
+    command: 'pillar used-by',
+    args: (m) => [m.own('motd')],
+    shows: /REFERS TO/,
+    tells: /Nothing found/,
+    reads: true,
+  },
   {
     command: 'pillar create',
     args: (m) => [m.own('own'), '--root', '--hidden', '--generate', 'password'],

@@ -32,7 +32,8 @@ export const TASK_STEPS: readonly Step[] = [
   {
     command: 'template get',
     args: (m) => [m.own('deploy'), '--with-defaults'],
-    shows: /applied +version[\s\S]*secrets +key/, tells: /your defaults +version\nyour secrets +key/,
+    shows: /applied +version[\s\S]*secrets +key/,
+    tells: /your defaults +version\nyour secrets +key/,
     reads: true,
   },
   {
@@ -59,7 +60,8 @@ export const TASK_STEPS: readonly Step[] = [
   {
     command: 'task get',
     args: (m) => [m.kept.task ?? ''],
-    shows: /identity_block .*true[\s\S]*pillars .*"version"/, tells: /identity +file: yes[\s\S]*version +"1\.0"/,
+    shows: /identity_block .*true[\s\S]*pillars .*"version"/,
+    tells: /identity +file: yes[\s\S]*version +"1\.0"/,
     reads: true,
   },
   {
