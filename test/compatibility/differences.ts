@@ -19,4 +19,23 @@ export const DIFFERENCES: readonly Difference[] = [
       },
     ],
   },
+  {
+    reason: 'These pages show terminal output, which now has sentences, ages and wrapped lines. Piped output is unchanged.',
+    tests: Object.entries({
+      'effects.md': 'import',
+      'upgrade.md': 'status',
+      'access.md': 'token create',
+      'salt-master.md': 'master create',
+      'keys.md': 'key rotate',
+      'minions.md': 'collection create',
+      'import-export.md': 'import',
+      'monitoring.md': 'health',
+      'salt-box.md': 'adopt',
+      'outages.md': 'health',
+    }).map(([name, command]) => ({
+      file: 'test/e2e/docs-examples.long.test.ts',
+      name,
+      error: new RegExp(`\\$ colonnade ${command}.*\\nprinted, with exit code 0:`, 'u'),
+    })),
+  },
 ];
