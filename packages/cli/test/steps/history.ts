@@ -103,7 +103,7 @@ export const HISTORY_STEPS: readonly Step[] = [
     types: YES,
     shows: /\+ \/a: 2[\s\S]*-level:a 2 -> 1/,
   },
-  { command: 'pillar deleted', args: () => [], shows: /NAME +DELETED/, reads: true },
+  { command: 'pillar deleted', args: () => [], shows: /NAME +DELETED/, tells: /Nothing found/, reads: true },
   {
     command: 'pillar rename',
     args: (m) => [m.own('level'), m.own('renamed'), '--root'],
