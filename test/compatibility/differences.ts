@@ -20,7 +20,8 @@ export const DIFFERENCES: readonly Difference[] = [
     ],
   },
   {
-    reason: 'These pages show terminal output, which now has sentences, ages and wrapped lines. Piped output is unchanged.',
+    reason:
+      'These pages show terminal output, which now has sentences, ages and wrapped lines. Piped output is unchanged.',
     tests: Object.entries({
       'effects.md': 'import',
       'upgrade.md': 'status',

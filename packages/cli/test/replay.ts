@@ -4,9 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
 type Recorded = { status: number; headers: http.IncomingHttpHeaders; body: string };
-export type Replay = AsyncDisposable & { url: string; forget(): void;
- /** Leaves these top-level fields out of the responses from now on. */
- omit(fields: readonly string[]): void };
+export type Replay = AsyncDisposable & {
+  url: string;
+  forget(): void;
+  /** Leaves these top-level fields out of the responses from now on. */
+  omit(fields: readonly string[]): void;
+};
 
 function withoutField(json: string, field: string): string {
   return json.includes(`"${field}":`) ? JSON.stringify({ ...JSON.parse(json), [field]: undefined }) : json;
@@ -37,7 +40,9 @@ export async function startReplay(target: string): Promise<Replay> {
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     forget: () => recorded.clear(),
-    omit(fields) { omitted = fields; },
+    omit(fields) {
+      omitted = fields;
+    },
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Command lines that run in this order on the sample estate, each with what a terminal must show. A named group fills in
- * `$NAME` in later lines.
+ * Command lines that run in this order on the sample estate, each with what a terminal must show. A named group
+ * fills in `$NAME` in later lines.
  */
 export const SCREENS: readonly (readonly [line: string, shows: RegExp])[] = [
   ['service list', /^Nothing found\.\n$/u],

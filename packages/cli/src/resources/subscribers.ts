@@ -38,7 +38,7 @@ export function readServices(
   );
 }
 
-/** Counts the events that a subscriber has yet to acknowledge, wherever they wait. Older servers count only the inbox. */
+/** Counts the events that a subscriber has yet to acknowledge. Older servers count only the inbox. */
 export function backlogOf({ waiting, unacknowledged, waiting_in_streams = 0n }: Subscription): bigint {
   return waiting + unacknowledged + waiting_in_streams;
 }
