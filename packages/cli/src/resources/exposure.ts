@@ -3,7 +3,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
-import { showTable, targetText } from '../terminal/answers.ts';
+import { showTableIfAny, targetText } from '../terminal/answers.ts';
 
 type Row = Item<'GET /exposure'>;
 
@@ -35,14 +35,13 @@ export const exposure = defineCommand({
     const query = await queryOf(session, options);
     const answer = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(answer);
-    if (answer.items.length > 0 || !session.isForPerson)
-      await showTable(session, answer.items, {
-        TARGET: targetText,
-        NAME: 'name',
-        FIELD: 'field',
-        WHY: 'why',
-        COMMAND: 'command',
-      });
+    await showTableIfAny(session, answer.items, {
+      TARGET: targetText,
+      NAME: 'name',
+      FIELD: 'field',
+      WHY: 'why',
+      COMMAND: 'command',
+    });
     if (answer.items.length === 0)
       session.out.note(
         'No current or proposed secret was found. Earlier versions matter only if they are restored.',

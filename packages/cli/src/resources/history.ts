@@ -5,6 +5,7 @@ import { detailText, viewChange, visibleName } from '@colonnade/value/changes';
 import { isMarker, outlineOf, outlineText } from '@colonnade/value/outline';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
 import {
   allFields,
   type Columns,
@@ -77,8 +78,12 @@ export const HISTORY = [
       const version = await session
         .api()
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
-      await show(session, version, ({ outline, ...rest }) =>
-        allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+      await show(
+        session,
+        version,
+        ({ outline, ...rest }) =>
+          allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+        describeVersion,
       );
     },
   }),
@@ -129,6 +134,7 @@ export const HISTORY = [
     summary: 'show how much history is kept',
     examples: [['retention show', 'versions and days']],
     calls: 'GET /history/retention',
+    describe: describeRetention,
   }),
 ];
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Answer } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describeRewrap } from '../descriptions/access.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, show } from '../terminal/answers.ts';
@@ -37,6 +38,17 @@ export const KEYS = [
       ENCRYPTIONS: { right: 'encryptions' },
       'ACTIVE FROM': 'active_from',
       'ERASED AFTER': 'erased_after',
+    },
+    columnsForPerson: {
+      KEY: 'name',
+      VERSION: 'version',
+      ID: 'kid',
+      STATE: ({ state, opens, destroyed_at }) =>
+        opens || destroyed_at !== null ? state : `${state}, blocked`,
+      VALUES: { right: 'values' },
+      ENCRYPTIONS: { right: 'encryptions' },
+      ACTIVATION: 'active_from',
+      ERASURE: 'erased_after',
     },
   }),
   apiCommand('key rotate', {
@@ -74,7 +86,7 @@ export const KEYS = [
           `The rewrap can start once ${now.pending.kid} is active, at ${now.pending.active_from}.`,
         );
       if (wait && !status) now = await waitForEnd(session, name, now);
-      await show(session, now, rewrapFields);
+      await show(session, now, rewrapFields, describeRewrap);
       return wait && now.state === 'idle' && now.left !== 0n ? EXIT.differs : EXIT.ok;
     },
   }),

@@ -12,6 +12,7 @@ import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
+import type { Session } from '../session.ts';
 import {
   type Field,
   LIMIT_OPTION,
@@ -22,6 +23,7 @@ import {
   textOf,
 } from '../terminal/answers.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { ageText } from '../terminal/times.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
 
@@ -41,6 +43,15 @@ const AUDIT_SENTENCES = {
   STATUS: 'status',
   WHAT: (entry: Answer<'GET /audit'>['items'][number]) =>
     tellAction({ ...entry, status: Number(entry.status) }),
+} as const;
+
+const CHANGE_COLUMNS = {
+  BY: 'by',
+  OP: 'op',
+  TARGET: TARGET_COLUMN,
+  NAME: 'name',
+  BEFORE: ({ previous }: { previous?: Version | undefined }) => versionText(previous),
+  AFTER: versionText,
 } as const;
 
 export const OVERVIEW = [
@@ -113,7 +124,7 @@ export const OVERVIEW = [
         session.out.note(`${options.forget} is no longer expected`);
       }
       const report = await api.call('GET /health', {});
-      await show(session, report, () => healthFields(report, !session.out.isTerminal));
+      await show(session, report, () => healthFields(report, session));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
     },
@@ -125,15 +136,8 @@ export const OVERVIEW = [
     examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
     calls: 'GET /masters/:master/minions/:id/changes',
     query: ({ options }) => spanOf(options),
-    columns: {
-      TIME: 'at',
-      BY: 'by',
-      OP: 'op',
-      TARGET: TARGET_COLUMN,
-      NAME: 'name',
-      BEFORE: ({ previous }) => versionText(previous),
-      AFTER: versionText,
-    },
+    columns: { TIME: 'at', ...CHANGE_COLUMNS },
+    columnsForPerson: { WHEN: 'at', ...CHANGE_COLUMNS },
   }),
   apiCommand('minion count', {
     summary: 'count the minions of each master and collection',
@@ -160,7 +164,8 @@ export const OVERVIEW = [
 ];
 
 /** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
-function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] {
+function healthFields(report: Answer<'GET /health'>, { out, isForPerson }: Session): Field[] {
+  const isPiped = !out.isTerminal;
   const { problems, services, processes = [], members = [], minions, readers, ends } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
@@ -176,7 +181,7 @@ function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] 
           .at(-1);
         return [
           name,
-          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}since ${since}`,
+          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}${isForPerson ? `started ${ageText(textOf(since))}` : `since ${since}`}`,
         ];
       },
     ),
@@ -207,7 +212,7 @@ function healthFields(report: Answer<'GET /health'>, isPiped: boolean): Field[] 
       Map.groupBy(ends, ({ kind }) => kind),
       ([kind, [first, ...later]]): Field => [
         `${kind}s`,
-        `${later.length + 1}, and the first expires ${first?.at} (${kind} ${first?.name})`,
+        `${later.length + 1}, and the first expires ${isForPerson ? ageText(textOf(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
     ...(isPiped ? ends : []).map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),

@@ -14,6 +14,7 @@ import {
 } from '@colonnade/value/outline';
 import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
 import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -100,7 +101,8 @@ export const PILLAR_VALUES = [
     ],
     calls: 'GET /pillars/:pid',
     async shows(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
-      if (field === undefined && !isValueOnly) return await show(session, pillar, pillarFields);
+      if (field === undefined && !isValueOnly)
+        return await show(session, pillar, pillarFields, describePillar);
       const text =
         field === undefined
           ? orderedText(pillar.outline === undefined ? pillar.value : withoutState(pillar.outline))
