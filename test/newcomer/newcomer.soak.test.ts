@@ -1,22 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { tempDir } from '../support/temp.ts';
+import { copyCheckout } from './copy-checkout.ts';
 
-const checkout = path.join(import.meta.dirname, '..', '..');
-
-/** Copies the tracked files of this checkout in their current state, without any installed packages. */
-async function copyCheckout(to: string): Promise<void> {
-  for (const file of await trackedFiles(checkout)) {
-    await mkdir(path.dirname(path.join(to, file)), { recursive: true });
-    await copyFile(path.join(checkout, file), path.join(to, file));
-  }
-}
 
 /** Returns PATH without this test run's Node.js, which has no npm. */
 function newcomersPath(): string {

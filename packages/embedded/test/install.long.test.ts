@@ -5,7 +5,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { soakTest } from '../../../test/support/soak-test.ts';
 import { tempDir } from '../../../test/support/temp.ts';
+import { type RunOptions, runInPipe, runInTerminal } from '../../../test/support/terminal.ts';
 import { findNatsServer, findRedisServer } from '../src/servers/index.ts';
 import { findOnPath, installOnce, runCommand } from '../src/servers/tools.ts';
 
@@ -29,6 +31,19 @@ async function realPython(): Promise<string> {
 function skipUnlessOnPath(...programs: readonly string[]): string | false {
   const missing = programs.filter((name) => findOnPath(name, process.env).length === 0);
   return missing.length > 0 && `needs ${missing.join(', ')} on the PATH`;
+}
+
+async function writeProgram(dir: string, name: string, script: string): Promise<void> {
+  await writeFile(path.join(dir, 'bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
+/** Returns the command in the last line of a failed search. */
+async function adviceOf(finding: Promise<unknown>): Promise<string> {
+  const { message } = await finding.then(
+    () => assert.fail('the server was found'),
+    (error: Error) => error,
+  );
+  return message.slice(message.lastIndexOf('\n') + 1).trim();
 }
 
 const apt = ['apt-get', 'dpkg', 'dpkg-deb', 'sh', 'tar', 'dirname', 'env', 'xz', 'zstd', 'gzip', 'rm'];
@@ -90,14 +105,15 @@ describe('findNatsServer', () => {
     assert.deepEqual(again, one);
   });
 
-  it('lists every method it tried and the install command', async () => {
-    await using dir = await tempDir('find');
-    const env = await bareEnv(dir.path, ['sh']);
-    await assert.rejects(findNatsServer({ report: () => {}, env }), {
-      code: 'unavailable',
-      message:
-        /Go.*go is not on.*Homebrew.*brew is not on.*PyPI.*no python3 with pip.*Install it with: go install /s,
-    });
+  it('skips absent installers quietly, and suggests a command after which the server is found', async () => {
+    await using dir = await tempDir("it's here");
+    const env = await bareEnv(dir.path, ['sh', 'mkdir', 'tar', 'gzip', 'basename', 'cp']);
+    await writeProgram(dir.path, 'released', 'echo nats-server: v2.15.3');
+    const archive = 'top=$(basename "$2" .tar.gz); mkdir $top; cp bin/released $top/nats-server; tar -cz $top';
+    await writeProgram(dir.path, 'curl', archive);
+    const command = await adviceOf(findNatsServer({ report: assert.fail, env }));
+    await runCommand('sh', ['-c', command], { cwd: dir.path, env });
+    assert.equal((await findNatsServer({ report: assert.fail, env })).version, '2.15.3');
   });
 
   it('skips a binary that is too old', async () => {
@@ -126,12 +142,55 @@ describe('findRedisServer', () => {
     assert.ok(!existsSync(path.join(path.dirname(found.path), '..', 'downloads')));
   });
 
-  it('suggests the install command', async () => {
+  soakTest('installs from conda-forge if there is micromamba but no apt', async (t) => {
+    const skip = skipUnlessOnPath('micromamba');
+    if (skip) return t.skip(skip);
     await using dir = await tempDir('find');
-    const env = await bareEnv(dir.path, ['sh']);
-    await assert.rejects(findRedisServer({ report: () => {}, env }), {
-      code: 'unavailable',
-      message: /apt-get is not on the PATH.*Install it with: sudo apt-get install redis-server/s,
+    const env = await bareEnv(dir.path, ['sh', 'micromamba']);
+    assert.match((await findRedisServer({ report: () => {}, env })).version, /^7\.2\./u);
+  });
+
+  const ADVICE = {
+    noble: /install -y redis-server'?$/u,
+    jammy: /install -y curl ca-certificates gcc libc6-dev make'? && .*redis-7\.[\d.]+tar\.gz/u,
+  };
+  for (const [release, advice] of Object.entries(ADVICE)) {
+    it(`suggests a command that gives Redis 7 on Ubuntu ${release}`, async () => {
+      await using dir = await tempDir('find');
+      const env = await bareEnv(dir.path, ['sh']);
+      await writeProgram(dir.path, 'apt-get', `[ $1 = indextargets ] && echo ${release} main file:/ubuntu/`);
+      assert.match(await adviceOf(findRedisServer({ report: () => {}, env })), advice);
     });
+  }
+});
+
+describe('Homebrew', { skip: skipUnlessOnPath('python3') }, () => {
+  const program = `
+    import { findRedisServer } from '${import.meta.resolve('../src/servers/find-redis.ts')}';
+    await findRedisServer({ report: console.error });`;
+  const argv = [process.execPath, '--input-type=module', '-e', program] as const;
+
+  async function withFakeBrew(cwd: string): Promise<RunOptions> {
+    const env = await bareEnv(cwd, ['sh', 'cp']);
+    await writeProgram(cwd, 'bottle', 'echo Redis server v=8.0.0');
+    await writeProgram(cwd, 'brew', 'if [ $1 = install ]; then cp bin/bottle bin/redis-server; else pwd; fi');
+    return { cwd, env };
+  }
+
+  for (const [answer, send] of Object.entries({ yes: 'y\n', Enter: '\n', 'Ctrl-D': '\x04' })) {
+    it(`asks on a terminal, and obeys ${answer}`, async () => {
+      await using dir = await tempDir('brew');
+      const steps = [{ expect: '[y/N]', send }];
+      const { output, missed, code } = await runInTerminal(argv, { ...(await withFakeBrew(dir.path)), steps });
+      assert.deepEqual({ missed, code }, { missed: 0, code: answer === 'yes' ? 0 : 1 }, output);
+      assert.equal(existsSync(path.join(dir.path, 'bin', 'redis-server')), answer === 'yes');
+      assert.match(output, answer === 'yes' ? /done in/u : /^ +brew install redis$/mu);
+    });
+  }
+
+  it('says that it installs system-wide if there is no terminal', async () => {
+    await using dir = await tempDir('brew');
+    const { stderr } = await runInPipe(argv, await withFakeBrew(dir.path));
+    assert.match(stderr, /from Homebrew \(system-wide\): done/u);
   });
 });
