@@ -40,9 +40,25 @@ jobs:
       script: test:long
       shards: '[1, 2, 3, 4]'
 
+  # A newcomer's first commands. Without a terminal, Homebrew installs Redis unasked.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
+        with:
+          node-version: 18
+      - run: npm start -- --once
+      - run: npm run tour
+      - name: The README's examples work
+        run: npm test -- test/newcomer/terminal.long.test.ts
+
   # The one check to require for a branch. It runs after failures too, because GitHub counts a skipped job as passed.
   passed:
-    needs: [verify, everyday, long]
+    needs: [verify, everyday, long, macos]
     if: always()
     runs-on: ubuntu-latest
     timeout-minutes: 5

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { findOnPath, installOnce, runCommand, toolsCache, withProgress } from '@colonnade/embedded/servers';
 
 /** The single list of the packages and versions that the tests install from conda-forge. */
 const ENVIRONMENTS = {
@@ -40,10 +40,11 @@ export async function installFromConda(
   }
   const channel = ['--override-channels', '--channel', 'conda-forge'];
   await installOnce(target, async (partial) => {
-    console.error(`colonnade: ${packages.join(' and ')} from conda-forge ...`);
     // Some programs contain their own path, which must be the final one.
     const place = ['--prefix', partial, '--relocate-prefix', target];
-    await runCommand(micromamba, ['create', '--yes', '--quiet', ...channel, ...place, ...packages], { env });
+    await withProgress(`colonnade: ${packages.join(' and ')} from conda-forge`, console.error, () =>
+      runCommand(micromamba, ['create', '--yes', '--quiet', ...channel, ...place, ...packages], { env }),
+    );
   });
   return programs;
 }

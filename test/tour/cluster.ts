@@ -6,6 +6,7 @@ import { installFromConda } from '../support/conda.ts';
 import { writeKubeconfig } from '../support/fake-webhook.ts';
 import { findKube } from '../support/find-kube.ts';
 import { type Kube, startKube } from '../support/kube.ts';
+import type { Narrator } from './narrator.ts';
 import { MissingProgram, messageOf } from './run-steps.ts';
 
 export type Cluster = Kube & { kubectl: string; kubeconfig: string };
@@ -16,9 +17,13 @@ const MANIFESTS = path.join(import.meta.dirname, '../../infra/kubernetes/tls-rot
  * Starts a Kubernetes API server that knows the IngressTLS resource, and writes its kubeconfig to `dir`.
  * @returns the reason instead, if one of the programs for the TLS step can't be obtained
  */
-export async function startCluster(dir: string): Promise<Cluster | MissingProgram> {
+export async function startCluster(dir: string, narrator: Narrator): Promise<Cluster | MissingProgram> {
   const kubectl = await findPrograms().catch((cause) => new MissingProgram(messageOf(cause), { cause }));
-  if (kubectl instanceof MissingProgram) return kubectl;
+  if (kubectl instanceof MissingProgram) {
+    narrator.say(`The tour will skip its last step, which needs Kubernetes. ${kubectl.message}`);
+    return kubectl;
+  }
+  narrator.say('First it starts a Kubernetes API server for the last step.');
   await using starting = new AsyncDisposableStack();
   const kube = starting.use(await startKube());
   const kubeconfig = path.join(dir, 'cluster.kubeconfig');

@@ -33,7 +33,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
   await using started = new AsyncDisposableStack();
   narrator.heading('Setting up');
   narrator.say(
-    `The tour runs in ${dir}, with a copy of the programs in docs/examples/tour. First it starts a Kubernetes API server for the last step. The first run also downloads any servers that are missing.`,
+    `The tour runs in ${dir}, with a copy of the programs in docs/examples/tour.`,
   );
   await cp(path.join(ROOT, 'docs/examples/tour'), dir, { recursive: true });
   // verify-token.mjs imports jose from here.
@@ -45,7 +45,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
   await writeCommand(bin, 'colonnade', [node, program]);
   await writeCommand(bin, 'ask-pillar', [node, path.join(import.meta.dirname, 'ask-pillar.ts')]);
 
-  const cluster = await startCluster(dir);
+  const cluster = await startCluster(dir, narrator);
   const hasCluster = !(cluster instanceof MissingProgram);
   if (hasCluster) await symlink(started.use(cluster).kubectl, path.join(bin, 'kubectl'));
 
@@ -57,7 +57,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
   };
   const shell = await createShell({ dir, env, narrator, signal });
   narrator.say(
-    'Next come a receiver for audit records and Colonnade itself, with sample data. The first three settings only shorten waiting times.',
+    'Now it starts a receiver for audit records and Colonnade itself, with sample data. The first three settings only shorten waiting times.',
   );
   const port = await freePort();
   await rename(

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+import { findServers, NATS, REDIS } from '@colonnade/embedded/servers';
 import { tempDir } from '../support/temp.ts';
 import { type Installation, install } from './installation.ts';
 import { createNarrator } from './narrator.ts';
@@ -35,6 +36,7 @@ async function main(): Promise<number> {
     process.stdout.write(USAGE);
     return EXIT.ok;
   }
+  if (!(await installServers())) return EXIT.failed;
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
   // The reader has left, as in `npm run tour | head`.
@@ -59,6 +61,18 @@ function readOptions(): { keep: boolean; help: boolean } | undefined {
   } catch (thrown) {
     process.stderr.write(`${messageOf(thrown)}\n\n${USAGE}`);
     return undefined;
+  }
+}
+
+/** `colonnade start` would install them too, but in the background, where it can't show progress or ask. */
+async function installServers(): Promise<boolean> {
+  const report = (text: string) => console.error(`colonnade: ${text}`);
+  try {
+    await findServers({ nats: NATS, redis: REDIS }, { report });
+    return true;
+  } catch (thrown) {
+    report(messageOf(thrown));
+    return false;
   }
 }
 

@@ -40,7 +40,6 @@ export type Shell = {
 type Expected = string | RegExp;
 
 const LIMIT_MS = 120_000;
-/** The first start may have to compile nats-server. */
 const START_LIMIT_MS = 20 * 60_000;
 const STOP_GRACE_MS = 30_000;
 /** The variable assignments in front of a command, which can't come after `exec`. */

@@ -9,8 +9,9 @@ import { holdLastingPorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import {
-  findNatsServer,
-  findRedisServer,
+  findServers,
+  NATS,
+  REDIS,
   type NatsServer,
   type RedisServer,
   type RunningServer,
@@ -113,14 +114,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     report(`${name} on ${part.url}`);
     return part;
   };
-  const findingNats = findNatsServer({ report });
-  const launchExchange = async (held: HeldPort) =>
-    await startExchange(options, (await findingNats).path, held).catch(options.onExchangeFailed);
+  const found = await findServers({ nats: NATS, redis: REDIS }, { report });
+  const launchExchange = (held: HeldPort) =>
+    startExchange(options, found.nats.path, held).catch(options.onExchangeFailed);
   const startingServers = [
-    findingNats
-      .then((found) => launchNats(options, secrets, found.path, ports.nats))
-      .then((server) => announce('nats-server', server)),
-    launchRedis(options, secrets, ports.redis).then((server) => announce('redis-server', server)),
+    launchNats(options, secrets, found.nats.path, ports.nats).then((server) => announce('nats-server', server)),
+    launchRedis(options, secrets, found.redis.path, ports.redis).then((server) => announce('redis-server', server)),
     ports.exchange && launchExchange(ports.exchange),
   ] as const;
   const [nats, redis, exchange] = await useAll(started, startingServers);
@@ -260,9 +259,9 @@ async function launchNats(
 async function launchRedis(
   options: StackOptions,
   secrets: InstallationSecrets,
+  binary: string,
   held: HeldPort,
 ): Promise<RedisServer> {
-  const { path: binary } = await findRedisServer({ report: options.report });
   const merger = `user ${REDIS_MERGER_USER} ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   return startRedis({
     binary,

@@ -1,28 +1,64 @@
+import type { Remedy } from './advice.ts';
 import { brewWay } from './brew.ts';
 import { installDebian } from './debian.ts';
-import { type FindOptions, type FoundServer, findServer } from './find-server.ts';
-import { installerEnv } from './tools.ts';
+import { type FindOptions, type FoundServer, findServers, type InstallMethod, type ServerKind } from './find-server.ts';
+import { findMirror, type Mirror, nameRelease } from './mirror.ts';
+import { isOnPath, runCommand } from './tools.ts';
 
-/**
- * Finds `redis-server` 7.0 or later through COLONNADE_REDIS_SERVER, the PATH or the tools cache. Failing that, unpacks
- * Debian's packages into the cache, which needs no root and does not change the system, or installs it with Homebrew.
- * @throws ColonnadeError `unavailable` with the command that installs it
- */
+const NAME = 'redis-server';
+const SOURCE = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
+/** Maps each release whose Redis is too old to the next one with Redis 7, which is signed with a key that it knows. */
+const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'noble', jammy: 'noble' };
+
+export const REDIS: ServerKind = {
+  name: NAME,
+  atLeast: [7, 0],
+  variable: 'COLONNADE_REDIS_SERVER',
+  ways: (env) => [aptWay(env), condaWay(env), brewWay(NAME, env, 'redis')],
+  remedy: findRemedy,
+};
+
+/** @throws ColonnadeError `unavailable` with the command that installs it */
 export async function findRedisServer(options: FindOptions): Promise<FoundServer> {
-  const env = installerEnv(options.env ?? process.env);
-  const kind = {
-    name: 'redis-server',
-    atLeast: [7, 0],
-    variable: 'COLONNADE_REDIS_SERVER',
-    byHand: 'sudo apt-get install redis-server   (or: brew install redis)',
-    ways: [
-      {
-        label: "Debian's packages",
-        folder: `redis-server-debian-${process.arch}`,
-        install: (dir: string) => installDebian('redis-server', ['redis-server', 'redis-tools'], dir, env),
-      },
-      brewWay('redis-server', env, 'redis'),
-    ],
-  } as const;
-  return await findServer(kind, options);
+  return (await findServers({ redis: REDIS }, options)).redis;
+}
+
+function aptWay(env: NodeJS.ProcessEnv): InstallMethod {
+  return {
+    folder: `${NAME}-debian-${process.arch}`,
+    async offer() {
+      if (!isOnPath('apt-get', env)) return false;
+      const from = await findLaterRelease(env);
+      const options = { from, dependencies: from ? 'all' : 'missing' } as const;
+      return {
+        label: `${from ? nameRelease(from) : 'apt'} (unpacked into the cache)`,
+        install: (dir) => installDebian(NAME, [NAME, 'redis-tools'], dir, env, options),
+      };
+    },
+  };
+}
+
+function condaWay(env: NodeJS.ProcessEnv): InstallMethod {
+  const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge'];
+  const install = (dir: string) => runCommand('micromamba', [...create, '--prefix', dir, `${NAME}=7.2`], { env });
+  return {
+    folder: `${NAME}-conda-${process.platform}-${process.arch}`,
+    offer: async () => isOnPath('micromamba', env) && { label: 'conda-forge', install },
+  };
+}
+
+async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<Mirror | undefined> {
+  const mirror = await findMirror(env);
+  const release = mirror && LATER_RELEASES[mirror.release];
+  return mirror && release ? { ...mirror, release } : undefined;
+}
+
+async function findRemedy(env: NodeJS.ProcessEnv): Promise<Remedy> {
+  if (isOnPath('apt-get', env) && !(await findLaterRelease(env))) return { formula: 'redis', programs: [NAME] };
+  const build = `curl -fsSL ${SOURCE} | tar -xzf - --strip-components=1 && make MALLOC=libc ${NAME}`;
+  return {
+    formula: 'redis',
+    programs: ['curl', 'gcc', 'make'],
+    fetch: (folder) => `(cd "$(mktemp -d)" && ${build} && cp src/${NAME} ${folder})`,
+  };
 }

@@ -1,19 +1,26 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { findOnPath, installOnce, type Report, runCommand, toolsCache } from './tools.ts';
+import { manualFolder, type Remedy, suggestCommand } from './advice.ts';
+import { withProgress } from './progress.ts';
+import { findOnPath, installerEnv, installOnce, type Report, runCommand, toolsCache } from './tools.ts';
 
 export type FoundServer = { path: string; version: string };
 
 export type FindOptions = { report: Report; env?: NodeJS.ProcessEnv };
 
-/** One way to install a server. `install` creates `bin/<name>` in the given folder, or throws. */
-export type InstallMethod = {
+type Installer = {
   /** The name shown in messages, such as `PyPI`. */
   label: string;
-  /** The folder's name in the tools cache, which includes the version. */
+  /** Creates `bin/<name>` in the given folder, or throws. */
+  install: (dir: string) => Promise<unknown>;
+};
+
+export type InstallMethod = {
+  /** The folder's name in the tools cache. */
   folder: string;
-  install: (dir: string) => Promise<void>;
+  /** Returns false if this machine lacks the tools for this method, or the user declines it. */
+  offer: () => Promise<Installer | false>;
 };
 
 export type ServerKind = {
@@ -22,41 +29,60 @@ export type ServerKind = {
   atLeast: readonly [number, number];
   /** The environment variable that points to a binary and skips the search. */
   variable: string;
-  ways: readonly InstallMethod[];
-  /** The command to suggest if every install method fails. */
-  byHand: string;
+  /** In order of preference. */
+  ways: (env: NodeJS.ProcessEnv) => InstallMethod[];
+  remedy: (env: NodeJS.ProcessEnv) => Promise<Remedy>;
 };
 
 /**
- * Finds a server's binary through its environment variable, the PATH or the tools cache, and installs it if necessary.
- * @throws ColonnadeError `unavailable` listing every method tried and the command that installs it
+ * Finds each server through its environment variable, the PATH or the tools cache, and installs it if necessary. They
+ * take turns, so that progress never interrupts a question.
+ * @throws ColonnadeError `unavailable` with every failure, and one command that installs all missing servers
  */
-export async function findServer(
-  kind: ServerKind,
+export async function findServers<Key extends string>(
+  kinds: Record<Key, ServerKind>,
   { report, env = process.env }: FindOptions,
-): Promise<FoundServer> {
+): Promise<Record<Key, FoundServer>> {
+  const found: Record<string, FoundServer> = {};
+  const lines: string[] = [];
+  const remedies: Remedy[] = [];
+  for (const [key, kind] of Object.entries<ServerKind>(kinds)) {
+    const result = (await findInstalled(kind, env)) ?? (await install(kind, env, report));
+    if ('path' in result) {
+      found[key] = result;
+      continue;
+    }
+    lines.push(`${kind.name} ${kind.atLeast.join('.')} or later was not found and could not be installed.`, ...result.failures);
+    remedies.push(await kind.remedy(env));
+  }
+  if (remedies.length === 0) return found as Record<Key, FoundServer>;
+  lines.push('Run this command, and then try again:', `  ${suggestCommand(remedies, env)}`);
+  throw new ColonnadeError('unavailable', lines.join('\n'));
+}
+
+async function findInstalled(kind: ServerKind, env: NodeJS.ProcessEnv): Promise<FoundServer | undefined> {
   const named = env[kind.variable];
   if (named) return await useNamed(kind, named);
-  const cached = kind.ways.map((way) => path.join(toolsCache(env), way.folder, 'bin', kind.name));
-  for (const file of [...findOnPath(kind.name, env), ...cached]) {
+  const cached = kind.ways(env).map((way) => path.join(toolsCache(env), way.folder, 'bin', kind.name));
+  for (const file of [...findOnPath(kind.name, env), path.join(manualFolder(env), kind.name), ...cached]) {
     const version = await versionOf(file);
     if (version && isEnough(version, kind.atLeast)) return { path: file, version };
   }
-  const reasons: string[] = [];
-  for (const way of kind.ways) {
-    const found = await tryWay(kind, way, toolsCache(env), report).catch((error: Error) => error);
+  return undefined;
+}
+
+async function install(kind: ServerKind, env: NodeJS.ProcessEnv, report: Report): Promise<FoundServer | { failures: string[] }> {
+  const failures: string[] = [];
+  for (const way of kind.ways(installerEnv(env))) {
+    const installer = await way.offer();
+    if (!installer) continue;
+    const dir = path.join(toolsCache(env), way.folder);
+    const found = await runInstaller(kind, installer, dir, report).catch((error: Error) => error);
     if (!(found instanceof Error)) return found;
-    report(`${kind.name}: could not install from ${way.label}`);
-    reasons.push(`${way.label}: ${found.message}`);
+    report(`${kind.name}: could not install from ${installer.label}`);
+    failures.push(`  ${installer.label}: ${found.message.replaceAll('\n', '\n    ')}`);
   }
-  throw new ColonnadeError(
-    'unavailable',
-    [
-      `${kind.name} ${kind.atLeast.join('.')} or later was not found and could not be installed.`,
-      ...reasons,
-      `Install it with: ${kind.byHand}`,
-    ].join('\n'),
-  );
+  return { failures };
 }
 
 async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
@@ -69,36 +95,16 @@ async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
   );
 }
 
-async function tryWay(
-  kind: ServerKind,
-  way: InstallMethod,
-  cache: string,
-  report: Report,
-): Promise<FoundServer> {
-  const start = Date.now();
-  const seconds = () => ((Date.now() - start) / 1000).toFixed(1);
-  const text = `${kind.name} from ${way.label}`;
-  report(`${text} ...`);
-  const alive = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
-  const dir = path.join(cache, way.folder);
+async function runInstaller(kind: ServerKind, installer: Installer, dir: string, report: Report): Promise<FoundServer> {
+  const build = async (partial: string) => {
+    await installer.install(partial);
+    const version = await versionOf(path.join(partial, 'bin', kind.name));
+    if (!version) throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
+    if (!isEnough(version, kind.atLeast)) throw new ColonnadeError('unavailable', `version ${version} is too old`);
+  };
+  const onWait = () => report(`${kind.name}: waiting for another process to finish installing it`);
+  await withProgress(`${kind.name} from ${installer.label}`, report, () => installOnce(dir, build, onWait));
   const file = path.join(dir, 'bin', kind.name);
-  try {
-    await installOnce(
-      dir,
-      async (partial) => {
-        await way.install(partial);
-        const version = await versionOf(path.join(partial, 'bin', kind.name));
-        if (!version)
-          throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
-        if (isEnough(version, kind.atLeast)) return;
-        throw new ColonnadeError('unavailable', `version ${version} is too old`);
-      },
-      () => report(`${kind.name}: waiting for another process to finish installing it`),
-    );
-  } finally {
-    clearInterval(alive);
-  }
-  report(`${text}: done in ${seconds()} s`);
   return { path: file, version: (await versionOf(file)) ?? '' };
 }
 

@@ -1,9 +1,11 @@
 export { type Child, type ChildOptions, type Exit, startChild } from './child.ts';
 export { installDebian } from './debian.ts';
-export { compileNatsServer, findNatsServer, NATS_MODULE } from './find-nats.ts';
-export { findRedisServer } from './find-redis.ts';
-export type { FindOptions, FoundServer } from './find-server.ts';
+export { compileNatsServer, findNatsServer, NATS, NATS_MODULE } from './find-nats.ts';
+export { findRedisServer, REDIS } from './find-redis.ts';
+export { type FindOptions, type FoundServer, findServers } from './find-server.ts';
 export { freePort } from './free-port.ts';
+export { findMirror } from './mirror.ts';
+export { withProgress } from './progress.ts';
 export { serverSettings } from './redis-config.ts';
 export { type NatsOptions, type NatsServer, startNats } from './start-nats.ts';
 export { type RedisOptions, type RedisServer, startRedis } from './start-redis.ts';

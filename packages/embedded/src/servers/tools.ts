@@ -60,6 +60,10 @@ export function findOnPath(name: string, env: NodeJS.ProcessEnv): string[] {
   return dirs.map((dir) => path.join(dir, name)).filter((file) => existsSync(file));
 }
 
+export function isOnPath(name: string, env: NodeJS.ProcessEnv): boolean {
+  return findOnPath(name, env).length > 0;
+}
+
 /**
  * Populates `dir` once. `build` works in a sibling folder that is renamed when complete, so a partial install is never
  * visible. A second run waits for the first, and builds only if the first fails or is killed.

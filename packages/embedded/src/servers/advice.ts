@@ -1,0 +1,47 @@
+// Builds the command that a user can run when no installer has worked.
+import path from 'node:path';
+import { isOnPath, toolsCache } from './tools.ts';
+
+export type Remedy = {
+  /** The Homebrew formula, which is all that a machine with Homebrew needs. */
+  formula: string;
+  /** Programs to get from the system's package manager, unless they are on the PATH. */
+  programs: readonly string[];
+  /** Returns the command that then puts the server into a folder, which is already quoted. */
+  fetch?: (folder: string) => string;
+};
+
+const MANAGERS: Record<string, { install: string; packages?: Record<string, string> }> = {
+  'apt-get': {
+    install: 'apt-get update && apt-get install -y',
+    packages: { curl: 'curl ca-certificates', gcc: 'gcc libc6-dev' },
+  },
+  dnf: { install: 'dnf install -y' },
+  zypper: { install: 'zypper install -y' },
+  pacman: { install: 'pacman -S' },
+  apk: { install: 'apk add', packages: { gcc: 'gcc musl-dev linux-headers' } },
+};
+
+/** The suggested command puts servers here, so that it needs neither root nor a change to the PATH. */
+export function manualFolder(env: NodeJS.ProcessEnv): string {
+  return path.join(toolsCache(env), 'bin');
+}
+
+export function suggestCommand(remedies: readonly Remedy[], env: NodeJS.ProcessEnv): string {
+  if (isOnPath('brew', env)) return `brew install ${remedies.map(({ formula }) => formula).join(' ')}`;
+  const folder = `'${manualFolder(env).replaceAll("'", String.raw`'\''`)}'`;
+  const fetches = remedies.flatMap(({ fetch }) => fetch?.(folder) ?? []);
+  // Without a `fetch`, the program is the server itself, and a copy on the PATH has already been rejected.
+  const missing = remedies.flatMap(({ programs, fetch }) => programs.filter((name) => !fetch || !isOnPath(name, env)));
+  const steps = installPrograms([...new Set(missing)], env);
+  if (fetches.length > 0) steps.push(`mkdir -p ${folder}`, ...fetches);
+  return steps.join(' && ');
+}
+
+function installPrograms(programs: readonly string[], env: NodeJS.ProcessEnv): string[] {
+  const [, manager] = Object.entries(MANAGERS).find(([name]) => isOnPath(name, env)) ?? [];
+  if (manager === undefined || programs.length === 0) return [];
+  const command = [manager.install, ...programs.map((name) => manager.packages?.[name] ?? name)].join(' ');
+  if (process.getuid?.() === 0) return [command];
+  return [`${isOnPath('sudo', env) ? 'sudo sh' : 'su -'} -c '${command}'`];
+}

@@ -1,0 +1,85 @@
+// Downloads packages with apt, which verifies their signatures. Nothing here needs root or changes the system.
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { formatSources, type Mirror } from './mirror.ts';
+import { runCommand } from './tools.ts';
+
+export type AptOptions = {
+  /** Replaces the system's sources. */
+  from?: Mirror | undefined;
+  /** Defaults to `missing`. With `all`, even the C library is included. */
+  dependencies?: 'missing' | 'all' | 'none';
+};
+
+type Apt = (...args: string[]) => Promise<string>;
+
+/** The system's hooks and extra indexes serve only its own lists. */
+const PRIVATE_CONFIG = `#clear APT::Update;
+#clear Acquire::IndexTargets::deb::DEP-11;
+#clear Acquire::IndexTargets::deb::CNF;
+#clear Acquire::IndexTargets::deb::Contents-deb;
+Acquire::Languages "none";
+`;
+
+/** Downloads the packages into `dir`, even if they are installed. It also keeps apt's working files there. */
+export async function downloadPackages(
+  packages: readonly string[],
+  dir: string,
+  env: NodeJS.ProcessEnv,
+  { from, dependencies = 'missing' }: AptOptions,
+): Promise<void> {
+  const aptWith =
+    (flags: readonly string[]): Apt =>
+    (...args) =>
+      runCommand('apt-get', [...args, ...flags], { cwd: dir, env: { ...env, LC_ALL: 'C' } });
+  const download = async (apt: Apt) => {
+    await apt('download', ...(dependencies === 'none' ? packages : await addDependencies(apt, packages)));
+  };
+  const downloadWithOwnLists = async () => {
+    const apt = aptWith(await prepareLists(dir, { from, dependencies }));
+    await apt('update', '--quiet', '--quiet');
+    await download(apt);
+  };
+  if (from || dependencies === 'all') return await downloadWithOwnLists();
+  // The system's package lists may be missing or out of date.
+  await download(aptWith([])).catch(downloadWithOwnLists);
+}
+
+async function addDependencies(apt: Apt, wanted: readonly string[]): Promise<string[]> {
+  const plan = await apt('install', '--simulate', '--no-install-recommends', '--reinstall', ...wanted);
+  const packages = [...plan.matchAll(/^Inst (\S+)/gm)].map(([, found]) => found as string);
+  const lacking = wanted.filter((name) => !packages.includes(name));
+  if (lacking.length > 0) throw new ColonnadeError('unavailable', `apt cannot find ${lacking.join(', ')}`);
+  return packages;
+}
+
+/** Prepares `dir` for private package lists, and returns the apt options that select them. */
+async function prepareLists(dir: string, { from, dependencies }: AptOptions): Promise<string[]> {
+  const at = (name: string) => path.join(dir, name);
+  for (const folder of ['state/lists/partial', 'cache/archives/partial', 'empty'])
+    await mkdir(at(folder), { recursive: true });
+  await writeFile(at('apt.conf'), PRIVATE_CONFIG);
+  await writeFile(at('nothing'), '');
+  const options = [
+    `Dir::State=${at('state')}`,
+    `Dir::State::lists=${at('state/lists')}`,
+    `Dir::Cache=${at('cache')}`,
+    // Container images turn this cache off, so that every command would parse the lists again.
+    'Dir::Cache::pkgcache=pkgcache.bin',
+    `Dir::State::status=${from || dependencies === 'all' ? at('nothing') : '/var/lib/dpkg/status'}`,
+    // When run as root, apt would otherwise switch to a user that cannot access a private folder.
+    'APT::Sandbox::User=root',
+  ];
+  if (from) {
+    await writeFile(at('sources.list'), formatSources(from));
+    options.push(
+      `Dir::Etc::sourcelist=${at('sources.list')}`,
+      `Dir::Etc::sourceparts=${at('empty')}`,
+      'APT::Default-Release=',
+      // By default, an unreachable mirror is only a warning.
+      'APT::Update::Error-Mode=any',
+    );
+  }
+  return ['-c', at('apt.conf'), ...options.flatMap((option) => ['-o', option])];
+}

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { formatSources, pickMirror } from './mirror.ts';
+
+test("the distribution's mirror is told apart from vendors' repositories", () => {
+  const vendor = 'stable main https://browser.example/';
+  assert.equal(pickMirror([vendor, '']), undefined);
+  const mirror = pickMirror([
+    vendor,
+    'jammy main https://vendor.example/',
+    'jammy main http://mirror.example/',
+    'jammy-updates main http://mirror.example/',
+  ]);
+  assert.ok(mirror);
+  const source = 'deb [signed-by=/usr/share/keyrings/ubuntu-archive-keyring.gpg] http://mirror.example/';
+  assert.equal(
+    formatSources({ ...mirror, release: 'noble' }),
+    `${source} noble main universe\n${source} noble-updates main universe\n`,
+  );
+});

@@ -1,0 +1,11 @@
+import type { Report } from './tools.ts';
+
+/** Reports when the work starts, every ten seconds while it runs, and when it has succeeded. */
+export async function withProgress(text: string, report: Report, work: () => Promise<unknown>): Promise<void> {
+  const start = performance.now();
+  const seconds = () => ((performance.now() - start) / 1000).toFixed(1);
+  report(`${text} ...`);
+  using _alive = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
+  await work();
+  report(`${text}: done in ${seconds()} s`);
+}
