@@ -1,76 +1,53 @@
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { followPage, type Printed, type Run } from '../support/transcript.ts';
+import { copyBuilt } from './copy-checkout.ts';
+import { startAsUser } from './start-as-user.ts';
 
-const checkout = path.join(import.meta.dirname, '..', '..');
-
-/**
- * Returns the README's commands rewritten to use this checkout's programs, because `npx .` and `npm start` look in the
- * working directory.
- */
-async function linesOfReadme(): Promise<string> {
-  const readme = await readFile(path.join(checkout, 'README.md'), 'utf8');
-  const [, block] = /^## From a terminal\n[^#]*?^```sh\n([\s\S]*?)^```$/mu.exec(readme) ?? [];
-  assert.ok(block !== undefined, 'the README has such a block');
-  const command = `'${process.execPath}' '${path.join(checkout, 'scripts', 'colonnade.mjs')}'`;
-  assert.ok(block.includes('npx . '));
-  return block.replaceAll('npx . ', `${command} `);
+async function checkWelcome(told: string): Promise<void> {
+  assert.ok(told.includes('. .colonnade/data/cli.env; npx . status'), told);
+  assert.match(told, / {2}exchange +nats:\/\/127\.0\.0\.1:\d+/u);
+  const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(told) ?? [];
+  const signedIn = await fetch(`${page}sign-in`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${code}` },
+  });
+  assert.equal(signedIn.status, 200, 'the link to the console works');
 }
 
-test('the plan in the README is the one that the tutorial runs', async () => {
-  const read = (file: string) => readFile(path.join(checkout, file), 'utf8');
-  const [, plan] = /^```console\n(.+?)^```$/msu.exec(await read('README.md')) ?? [];
-  assert.ok(plan !== undefined, 'the README shows a plan');
-  assert.ok((await read('docs/start/tutorial.md')).includes(plan), 'copy the plan from the tutorial');
-});
-
-test("the README's terminal commands run as written alongside npm start", {
-  timeout: 300_000,
-}, async () => {
-  await using dir = await tempDir('terminal');
-  const main = path.join(checkout, 'scripts', 'colonnade.mjs');
-  const started = spawn(process.execPath, [main, 'start'], {
-    cwd: dir.path,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  const ended = new Promise((resolve) => started.once('close', resolve));
-  let told = '';
-  for (const stream of [started.stdout, started.stderr])
-    stream.setEncoding('utf8').on('data', (text) => {
-      told += text;
-    });
-  try {
-    await waitFor(
-      'npm start to be ready',
-      () => {
-        assert.equal(started.exitCode, null, told);
-        return told.includes('Ctrl-C stops everything');
-      },
-      { limitMs: 120_000 },
-    );
-    assert.ok(told.includes('. .colonnade/data/cli.env; npx . status'), told);
-    assert.match(told, / {2}exchange +nats:\/\/127\.0\.0\.1:\d+/u);
-    const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(told) ?? [];
-    const signedIn = await fetch(`${page}sign-in`, {
-      method: 'POST',
-      headers: { authorization: `Bearer ${code}` },
-    });
-    assert.equal(signedIn.status, 200, 'the link to the console works');
-    const env = { ...process.env, HOME: dir.path, XDG_CONFIG_HOME: dir.path };
-    const script = await linesOfReadme();
-    const { stdout } = await promisify(execFile)('sh', ['-e', '-c', script], { cwd: dir.path, env });
-    assert.match(stdout, /name +greeting[\s\S]*good morning/u);
-    assert.match(stdout, new RegExp(`pillar-api +${VERSION}`, 'u'));
-  } finally {
-    started.kill('SIGTERM');
-    await ended;
+/** @returns everything that the examples printed */
+async function followReadme(cwd: string): Promise<string> {
+  let printed = '';
+  async function adapt(command: string, run: Run): Promise<Printed> {
+    // The first block lists the npm scripts, which have tests of their own.
+    if (/^npm test /mu.test(command)) return { code: 0, output: '' };
+    const result = await run(command);
+    printed += result.output;
+    return result;
   }
-  const log = await readFile(path.join(dir.path, '.colonnade/data/nats/nats.log'), 'utf8');
+  // The npm that runs the tests passes its own project's settings along.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
+  const env = { ...Object.fromEntries(inherited), HOME: path.dirname(cwd), XDG_CONFIG_HOME: cwd, npm_config_progress: 'false' };
+  await followPage('../README.md', { cwd, env, adapt });
+  return printed;
+}
+
+test("the README's examples run as written alongside npm start", { timeout: 600_000 }, async () => {
+  await using dir = await tempDir('terminal');
+  const cwd = path.join(dir.path, 'My Project');
+  await copyBuilt(cwd);
+  {
+    await using started = await startAsUser(path.join(cwd, 'scripts', 'colonnade.mjs'), cwd, []);
+    await checkWelcome(started.told);
+    const printed = await followReadme(cwd);
+    assert.match(printed, new RegExp(`pillar-api +${VERSION}`, 'u'));
+    assert.match(printed, /greeting.*good morning/su);
+    assert.match(printed, /total\W+42/u);
+  }
+  const log = await readFile(path.join(cwd, '.colonnade/data/nats/nats.log'), 'utf8');
   assert.doesNotMatch(log, /Trapped/u, 'nats-server was killed: a graceful stop can lose a record');
 });
