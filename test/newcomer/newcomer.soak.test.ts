@@ -8,7 +8,6 @@ import { promisify } from 'node:util';
 import { tempDir } from '../support/temp.ts';
 import { copyCheckout } from './copy-checkout.ts';
 
-
 /** Returns PATH without this test run's Node.js, which has no npm. */
 function newcomersPath(): string {
   const ours = path.dirname(process.execPath);

@@ -63,7 +63,9 @@ async function buildRoot(release: string): Promise<string> {
     const env = { ...process.env, ...source, TOOLS: tools.path, ROOT: partial };
     await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD], { env });
   };
-  await installOnce(root, (partial) => withProgress(`a minimal ${release}`, console.error, () => build(partial)));
+  await installOnce(root, (partial) =>
+    withProgress(`a minimal ${release}`, console.error, () => build(partial)),
+  );
   return root;
 }
 

@@ -59,7 +59,10 @@ describe('with only Node.js and npm, and without root', { skip }, () => {
     const output = await system.run(`echo '${settings}' >"$APT_CONFIG"; ${START}`);
     t.diagnostic(output);
     assert.match(output, /connect to 127\.0\.0\.1/u);
-    assert.match(output, /^ +su - -c 'apt-get update && apt-get install -y .*redis-server' && .*nats-server$/mu);
+    assert.match(
+      output,
+      /^ +su - -c 'apt-get update && apt-get install -y .*redis-server' && .*nats-server$/mu,
+    );
     assert.doesNotMatch(output, /brew|go install|exit 0/u);
   });
 });

@@ -31,7 +31,12 @@ async function followReadme(cwd: string): Promise<string> {
   }
   // The npm that runs the tests passes its own project's settings along.
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
-  const env = { ...Object.fromEntries(inherited), HOME: path.dirname(cwd), XDG_CONFIG_HOME: cwd, npm_config_progress: 'false' };
+  const env = {
+    ...Object.fromEntries(inherited),
+    HOME: path.dirname(cwd),
+    XDG_CONFIG_HOME: cwd,
+    npm_config_progress: 'false',
+  };
   await followPage('../README.md', { cwd, env, adapt });
   return printed;
 }

@@ -32,9 +32,7 @@ const SETTINGS = new Set<string>(Object.values(SETTING_NAMES).flat());
 export async function install(dir: string, narrator: Narrator, signal: AbortSignal): Promise<Installation> {
   await using started = new AsyncDisposableStack();
   narrator.heading('Setting up');
-  narrator.say(
-    `The tour runs in ${dir}, with a copy of the programs in docs/examples/tour.`,
-  );
+  narrator.say(`The tour runs in ${dir}, with a copy of the programs in docs/examples/tour.`);
   await cp(path.join(ROOT, 'docs/examples/tour'), dir, { recursive: true });
   // verify-token.mjs imports jose from here.
   await symlink(path.join(ROOT, 'test/node_modules'), path.join(dir, 'node_modules'));

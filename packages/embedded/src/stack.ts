@@ -11,8 +11,8 @@ import type { HeldPort } from './servers/hold-port.ts';
 import {
   findServers,
   NATS,
-  REDIS,
   type NatsServer,
+  REDIS,
   type RedisServer,
   type RunningServer,
   startNats,
@@ -118,8 +118,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const launchExchange = (held: HeldPort) =>
     startExchange(options, found.nats.path, held).catch(options.onExchangeFailed);
   const startingServers = [
-    launchNats(options, secrets, found.nats.path, ports.nats).then((server) => announce('nats-server', server)),
-    launchRedis(options, secrets, found.redis.path, ports.redis).then((server) => announce('redis-server', server)),
+    launchNats(options, secrets, found.nats.path, ports.nats).then((server) =>
+      announce('nats-server', server),
+    ),
+    launchRedis(options, secrets, found.redis.path, ports.redis).then((server) =>
+      announce('redis-server', server),
+    ),
     ports.exchange && launchExchange(ports.exchange),
   ] as const;
   const [nats, redis, exchange] = await useAll(started, startingServers);

@@ -109,7 +109,8 @@ describe('findNatsServer', () => {
     await using dir = await tempDir("it's here");
     const env = await bareEnv(dir.path, ['sh', 'mkdir', 'tar', 'gzip', 'basename', 'cp']);
     await writeProgram(dir.path, 'released', 'echo nats-server: v2.15.3');
-    const archive = 'top=$(basename "$2" .tar.gz); mkdir $top; cp bin/released $top/nats-server; tar -cz $top';
+    const archive =
+      'top=$(basename "$2" .tar.gz); mkdir $top; cp bin/released $top/nats-server; tar -cz $top';
     await writeProgram(dir.path, 'curl', archive);
     const command = await adviceOf(findNatsServer({ report: assert.fail, env }));
     await runCommand('sh', ['-c', command], { cwd: dir.path, env });
@@ -181,7 +182,10 @@ describe('Homebrew', { skip: skipUnlessOnPath('python3') }, () => {
     it(`asks on a terminal, and obeys ${answer}`, async () => {
       await using dir = await tempDir('brew');
       const steps = [{ expect: '[y/N]', send }];
-      const { output, missed, code } = await runInTerminal(argv, { ...(await withFakeBrew(dir.path)), steps });
+      const { output, missed, code } = await runInTerminal(argv, {
+        ...(await withFakeBrew(dir.path)),
+        steps,
+      });
       assert.deepEqual({ missed, code }, { missed: 0, code: answer === 'yes' ? 0 : 1 }, output);
       assert.equal(existsSync(path.join(dir.path, 'bin', 'redis-server')), answer === 'yes');
       assert.match(output, answer === 'yes' ? /done in/u : /^ +brew install redis$/mu);

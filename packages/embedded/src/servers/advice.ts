@@ -32,7 +32,9 @@ export function suggestCommand(remedies: readonly Remedy[], env: NodeJS.ProcessE
   const folder = `'${manualFolder(env).replaceAll("'", String.raw`'\''`)}'`;
   const fetches = remedies.flatMap(({ fetch }) => fetch?.(folder) ?? []);
   // Without a `fetch`, the program is the server itself, and a copy on the PATH has already been rejected.
-  const missing = remedies.flatMap(({ programs, fetch }) => programs.filter((name) => !fetch || !isOnPath(name, env)));
+  const missing = remedies.flatMap(({ programs, fetch }) =>
+    programs.filter((name) => !fetch || !isOnPath(name, env)),
+  );
   const steps = installPrograms([...new Set(missing)], env);
   if (fetches.length > 0) steps.push(`mkdir -p ${folder}`, ...fetches);
   return steps.join(' && ');

@@ -46,7 +46,12 @@ async function libraryDirs(root: string): Promise<string[]> {
 }
 
 /** The script finds its folder at run time, because the folder is renamed when the install completes. */
-async function writeStarter(name: string, dir: string, libraries: readonly string[], loader?: string): Promise<void> {
+async function writeStarter(
+  name: string,
+  dir: string,
+  libraries: readonly string[],
+  loader?: string,
+): Promise<void> {
   const programs = ['usr/bin', 'usr/sbin', 'bin', 'sbin'].map((base) => path.join(base, name));
   const program = await firstFile(path.join(dir, 'root'), programs);
   if (!program) throw new ColonnadeError('unavailable', `the packages do not contain ${name}`);

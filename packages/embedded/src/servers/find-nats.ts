@@ -5,7 +5,13 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { brewWay } from './brew.ts';
 import { installDebian } from './debian.ts';
-import { type FindOptions, type FoundServer, findServers, type InstallMethod, type ServerKind } from './find-server.ts';
+import {
+  type FindOptions,
+  type FoundServer,
+  findServers,
+  type InstallMethod,
+  type ServerKind,
+} from './find-server.ts';
 import { findMirror, nameRelease } from './mirror.ts';
 import { findPip, type Pip, unpackPip } from './pip.ts';
 import { findOnPath, isOnPath, runCommand } from './tools.ts';
@@ -59,7 +65,8 @@ function debianWay(env: NodeJS.ProcessEnv): InstallMethod {
       const from = { ...mirror, release: 'forky' };
       return {
         label: `${nameRelease(from)} (unpacked into the cache)`,
-        install: (dir) => installDebian('nats-server', ['nats-server'], dir, env, { from, dependencies: 'none' }),
+        install: (dir) =>
+          installDebian('nats-server', ['nats-server'], dir, env, { from, dependencies: 'none' }),
       };
     },
   };

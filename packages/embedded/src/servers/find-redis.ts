@@ -1,7 +1,13 @@
 import type { Remedy } from './advice.ts';
 import { brewWay } from './brew.ts';
 import { installDebian } from './debian.ts';
-import { type FindOptions, type FoundServer, findServers, type InstallMethod, type ServerKind } from './find-server.ts';
+import {
+  type FindOptions,
+  type FoundServer,
+  findServers,
+  type InstallMethod,
+  type ServerKind,
+} from './find-server.ts';
 import { findMirror, type Mirror, nameRelease } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
@@ -40,7 +46,8 @@ function aptWay(env: NodeJS.ProcessEnv): InstallMethod {
 
 function condaWay(env: NodeJS.ProcessEnv): InstallMethod {
   const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge'];
-  const install = (dir: string) => runCommand('micromamba', [...create, '--prefix', dir, `${NAME}=7.2`], { env });
+  const install = (dir: string) =>
+    runCommand('micromamba', [...create, '--prefix', dir, `${NAME}=7.2`], { env });
   return {
     folder: `${NAME}-conda-${process.platform}-${process.arch}`,
     offer: async () => isOnPath('micromamba', env) && { label: 'conda-forge', install },
@@ -54,7 +61,8 @@ async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<Mirror | undefi
 }
 
 async function findRemedy(env: NodeJS.ProcessEnv): Promise<Remedy> {
-  if (isOnPath('apt-get', env) && !(await findLaterRelease(env))) return { formula: 'redis', programs: [NAME] };
+  if (isOnPath('apt-get', env) && !(await findLaterRelease(env)))
+    return { formula: 'redis', programs: [NAME] };
   const build = `curl -fsSL ${SOURCE} | tar -xzf - --strip-components=1 && make MALLOC=libc ${NAME}`;
   return {
     formula: 'redis',

@@ -52,7 +52,10 @@ export async function findServers<Key extends string>(
       found[key] = result;
       continue;
     }
-    lines.push(`${kind.name} ${kind.atLeast.join('.')} or later was not found and could not be installed.`, ...result.failures);
+    lines.push(
+      `${kind.name} ${kind.atLeast.join('.')} or later was not found and could not be installed.`,
+      ...result.failures,
+    );
     remedies.push(await kind.remedy(env));
   }
   if (remedies.length === 0) return found as Record<Key, FoundServer>;
@@ -71,7 +74,11 @@ async function findInstalled(kind: ServerKind, env: NodeJS.ProcessEnv): Promise<
   return undefined;
 }
 
-async function install(kind: ServerKind, env: NodeJS.ProcessEnv, report: Report): Promise<FoundServer | { failures: string[] }> {
+async function install(
+  kind: ServerKind,
+  env: NodeJS.ProcessEnv,
+  report: Report,
+): Promise<FoundServer | { failures: string[] }> {
   const failures: string[] = [];
   for (const way of kind.ways(installerEnv(env))) {
     const installer = await way.offer();
@@ -95,12 +102,19 @@ async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
   );
 }
 
-async function runInstaller(kind: ServerKind, installer: Installer, dir: string, report: Report): Promise<FoundServer> {
+async function runInstaller(
+  kind: ServerKind,
+  installer: Installer,
+  dir: string,
+  report: Report,
+): Promise<FoundServer> {
   const build = async (partial: string) => {
     await installer.install(partial);
     const version = await versionOf(path.join(partial, 'bin', kind.name));
-    if (!version) throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
-    if (!isEnough(version, kind.atLeast)) throw new ColonnadeError('unavailable', `version ${version} is too old`);
+    if (!version)
+      throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
+    if (!isEnough(version, kind.atLeast))
+      throw new ColonnadeError('unavailable', `version ${version} is too old`);
   };
   const onWait = () => report(`${kind.name}: waiting for another process to finish installing it`);
   await withProgress(`${kind.name} from ${installer.label}`, report, () => installOnce(dir, build, onWait));

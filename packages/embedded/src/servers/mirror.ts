@@ -32,7 +32,9 @@ export function pickMirror(sources: readonly string[]): Mirror | undefined {
     const [release = '', component, url = ''] = line.split(' ');
     const distribution = DISTRIBUTIONS.ubuntu.releases.includes(release) ? 'ubuntu' : 'debian';
     const { releases, components } = DISTRIBUTIONS[distribution];
-    return component === 'main' && releases.includes(release) ? [{ distribution, release, components, url }] : [];
+    return component === 'main' && releases.includes(release)
+      ? [{ distribution, release, components, url }]
+      : [];
   });
   // Vendors' repositories use the same release names, but have no separate updates.
   return (
@@ -46,7 +48,9 @@ export function formatSources({ distribution, release, components, url }: Mirror
   const keyring = `/usr/share/keyrings/${distribution}-archive-keyring.gpg`;
   // Debian folds its fixes into the release itself, while Ubuntu never changes one.
   const suites = distribution === 'ubuntu' ? [release, `${release}-updates`] : [release];
-  return suites.map((suite) => `deb [signed-by=${keyring}] ${url} ${suite} ${components.join(' ')}\n`).join('');
+  return suites
+    .map((suite) => `deb [signed-by=${keyring}] ${url} ${suite} ${components.join(' ')}\n`)
+    .join('');
 }
 
 export function nameRelease({ distribution, release }: Mirror): string {

@@ -24,7 +24,11 @@ export async function findPip(env: NodeJS.ProcessEnv): Promise<Pip | undefined> 
 export async function unpackPip(dir: string, given: NodeJS.ProcessEnv): Promise<Pip> {
   await installDebian('python3', ['python3-pip'], dir, given, { dependencies: 'all' });
   const home = path.join(dir, 'root', 'usr');
-  const env: NodeJS.ProcessEnv = { ...given, PYTHONHOME: home, PYTHONPATH: `${home}/lib/python3/dist-packages` };
+  const env: NodeJS.ProcessEnv = {
+    ...given,
+    PYTHONHOME: home,
+    PYTHONPATH: `${home}/lib/python3/dist-packages`,
+  };
   // A minimal system has no trusted certificates, but Node.js brings its own.
   if (!env.PIP_CERT && !existsSync('/etc/ssl/certs/ca-certificates.crt')) {
     env.PIP_CERT = path.join(dir, 'trusted.pem');

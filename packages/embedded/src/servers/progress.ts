@@ -1,7 +1,11 @@
 import type { Report } from './tools.ts';
 
 /** Reports when the work starts, every ten seconds while it runs, and when it has succeeded. */
-export async function withProgress(text: string, report: Report, work: () => Promise<unknown>): Promise<void> {
+export async function withProgress(
+  text: string,
+  report: Report,
+  work: () => Promise<unknown>,
+): Promise<void> {
   const start = performance.now();
   const seconds = () => ((performance.now() - start) / 1000).toFixed(1);
   report(`${text} ...`);
