@@ -108,7 +108,8 @@ function kindOf(schema: Schema): string {
   if (type === 'array') {
     return `list of ${items === undefined ? 'any' : kindOf(items)}${maxItems === undefined ? '' : `, up to ${maxItems}`}`;
   }
-  if (maximum === Number.MAX_SAFE_INTEGER) return minimum === -maximum ? 'integer' : `integer from ${minimum}`;
+  if (maximum === Number.MAX_SAFE_INTEGER)
+    return minimum === -maximum ? 'integer' : `integer from ${minimum}`;
   if (type === 'integer' && minimum !== undefined && maximum !== undefined) return `${minimum} to ${maximum}`;
   return type === undefined ? 'any' : [type].flat().join(' or ').replace('string', 'text');
 }
