@@ -62,6 +62,8 @@ export const ADVICE: readonly Advice[] = [
 export async function attend(clients: Clients): Promise<string[]> {
   const { site } = clients;
   const { report } = watchHealth(site.admin.url, site.admin.token);
+  // A report reuses evidence for three seconds, which may date from before the clients' work.
+  await site.passTime(3000);
   const followed: string[] = [];
   const findNext = async () => {
     const { problems, warnings = [] } = await report();
