@@ -5,7 +5,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import { ensureBundle } from '../../scripts/bootstrap/bundle.mjs';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 
-export const checkout: string = path.join(import.meta.dirname, '..', '..');
+const checkout: string = path.join(import.meta.dirname, '..', '..');
 
 /** Copies the tracked files of this checkout in their current state, without any installed packages. */
 export async function copyCheckout(to: string): Promise<void> {

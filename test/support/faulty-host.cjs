@@ -5,11 +5,11 @@ const { Socket } = require('node:net');
 const { FAULTY_CLOCK_FILE: file = '', FAULTY_DETOURS: detours = '{}' } = process.env;
 
 // The file says how far the date is ahead, and optionally how much of that is time that has passed.
-const readClock = () => `${readFileSync(file, 'utf8')} 0`.split(' ').map(Number);
-let [aheadMs, passedMs] = readClock();
+const readClock = () => readFileSync(file, 'utf8').split(' ').map(Number);
+let [aheadMs = 0, passedMs = 0] = readClock();
 const passedAtStartMs = passedMs;
 watchFile(file, { interval: 250, persistent: false }, () => {
-  [aheadMs, passedMs] = readClock();
+  [aheadMs = 0, passedMs = 0] = readClock();
   endDuePauses();
 });
 const monotonic = performance.now.bind(performance);

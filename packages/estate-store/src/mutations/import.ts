@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import type { Await } from '../records/rows.ts';
+import type { Await } from '../records/await.ts';
 import { packText } from '../records/text.ts';
 import type { Clock, OutboxDraft } from '../records/traces.ts';
 import { refuseClosed } from '../rules/key-use.ts';

@@ -1,5 +1,6 @@
+import type { Await } from '../records/await.ts';
 import type { ProtectionRecord } from '../records/records.ts';
-import type { Await, Rows } from '../records/rows.ts';
+import type { Rows } from '../records/rows.ts';
 import type { Clock, OutboxDraft } from '../records/traces.ts';
 import type { Basis } from '../rules/claims.ts';
 import type { Clearance } from '../rules/protection.ts';

@@ -1,7 +1,8 @@
 import type { Value } from '@colonnade/value';
+import type { Await } from '../records/await.ts';
 import type { PillarPlace, PillarRecord, VersionOp } from '../records/pillars.ts';
 import type { JsonField } from '../records/records.ts';
-import type { Await, Rows } from '../records/rows.ts';
+import type { Rows } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
 
 /**

@@ -1,6 +1,7 @@
 import type { ProposalState } from '@colonnade/contracts';
+import type { Await } from '../records/await.ts';
 import { keyOf, type MinionRecord, type RowOf, type Table, type TaskState } from '../records/records.ts';
-import type { Await, MinionAsk, Rows, Where } from '../records/rows.ts';
+import type { MinionAsk, Rows, Where } from '../records/rows.ts';
 import { checkLimit, cutPage, minionCursor, type Page, type PageRequest } from '../rules/page.ts';
 
 export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;

@@ -1,5 +1,5 @@
+import type { Await } from './await.ts';
 import type { VersionMark } from './pillars.ts';
-import type { Await } from './rows.ts';
 
 /**
  * The versions in some scopes, or the moves and restores of the whole estate. A version doesn't say which scope its

@@ -1,10 +1,8 @@
+import type { Await } from './await.ts';
 import type { HistoryRows } from './history-rows.ts';
 import type { HistoryFloor, PillarRecord } from './pillars.ts';
 import type { JsonField, Records, RecordTable, RowOf, Table } from './records.ts';
 import type { ChangeKey } from './traces.ts';
-
-/** SQLite returns results synchronously, and MongoDB asynchronously. */
-export type Await<T> = T | Promise<T>;
 
 type Plain = string | number | boolean;
 

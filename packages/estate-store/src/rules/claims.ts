@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Await } from '../records/rows.ts';
+import type { Await } from '../records/await.ts';
 import type { Clock } from '../records/traces.ts';
 import type { ReadClock } from './clock.ts';
 

@@ -1,4 +1,5 @@
 import { ColonnadeError, parseEnv, ROUTINES, type Routine } from '@colonnade/contracts/basics';
+import type { Await } from '../records/await.ts';
 import type {
   CollectionRecord,
   MasterRecord,
@@ -6,7 +7,7 @@ import type {
   ProtectionRecord,
   TaskTargets,
 } from '../records/records.ts';
-import type { Await, MinionAsk } from '../records/rows.ts';
+import type { MinionAsk } from '../records/rows.ts';
 import { namedCollections } from './memberships.ts';
 import { minionCursor } from './page.ts';
 import { trustedNames } from './trust.ts';

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Await } from '../records/rows.ts';
+import type { Await } from '../records/await.ts';
 import type { Clock } from '../records/traces.ts';
 import { checkForward, type ReadClock } from '../rules/clock.ts';
 import { checkNotNewer } from '../rules/schema-number.ts';
