@@ -63,6 +63,6 @@ describe('with only Node.js and npm, and without root', { skip }, () => {
       output,
       /^ +su - -c 'apt-get update && apt-get install -y .*redis-server' && .*nats-server$/mu,
     );
-    assert.doesNotMatch(output, /brew|go install|exit 0/u);
+    assert.doesNotMatch(output, /Unable to locate|brew|go install|exit 0/u);
   });
 });

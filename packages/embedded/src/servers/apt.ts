@@ -38,8 +38,11 @@ export async function downloadPackages(
   };
   const downloadWithOwnLists = async () => {
     const apt = aptWith(await prepareLists(dir, { from, dependencies }));
-    await apt('update', '--quiet', '--quiet');
-    await download(apt);
+    // One broken source is harmless if another has the packages. Otherwise, it is the likely cause.
+    const [update] = await Promise.allSettled([apt('update', '--quiet', '--quiet')]);
+    await download(apt).catch((error: unknown) => {
+      throw update.status === 'rejected' ? update.reason : error;
+    });
   };
   if (from || dependencies === 'all') return await downloadWithOwnLists();
   // The system's package lists may be missing or out of date.
@@ -70,6 +73,8 @@ async function prepareLists(dir: string, { from, dependencies }: AptOptions): Pr
     `Dir::State::status=${from || dependencies === 'all' ? at('nothing') : '/var/lib/dpkg/status'}`,
     // When run as root, apt would otherwise switch to a user that cannot access a private folder.
     'APT::Sandbox::User=root',
+    // By default, an unreachable mirror is only a warning.
+    'APT::Update::Error-Mode=any',
   ];
   if (from) {
     await writeFile(at('sources.list'), formatSources(from));
@@ -77,8 +82,6 @@ async function prepareLists(dir: string, { from, dependencies }: AptOptions): Pr
       `Dir::Etc::sourcelist=${at('sources.list')}`,
       `Dir::Etc::sourceparts=${at('empty')}`,
       'APT::Default-Release=',
-      // By default, an unreachable mirror is only a warning.
-      'APT::Update::Error-Mode=any',
     );
   }
   return ['-c', at('apt.conf'), ...options.flatMap((option) => ['-o', option])];
