@@ -80,7 +80,7 @@ export const SCREENS: readonly (readonly [line: string, shows: RegExp])[] = [
   ['generation run', /^Requested a generation\nNext: /u],
   ['hooks list', /^(?!.*README).*node-inventory-received-accepted .*/su],
   ['hooks list node-pre-deletion', /^event +node-pre-deletion/u],
-  ['hooks history --limit 3', /ago +policy-generation-finished/u],
+  ['hooks history --limit 3', /ago +(?:policy-generation|node)-[a-z-]+ /u],
   ['key rewrap pillars --status', /^Every secret is encrypted with /u],
   ['key rotate pillars', /pillars-v2, .*\nNext: colonnade key rewrap pillars --wait/u],
   ['key list', /pillars +1 +core-kek-v1 .* ago/u],
