@@ -21,7 +21,7 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   try {
     const given = await withMasters(session, parsed);
     const confirmation = confirmationOf(parsed.command, given);
-    const nextStep = nextStepOf(parsed.command, given);
+    const nextStep = nextStepOf(parsed.command, given, session.chosen);
     return await parsed.command.run({ ...session, confirmation, nextStep }, given);
   } catch (thrown) {
     if (thrown instanceof ProposalCreated) return await tellProposed(session, thrown);

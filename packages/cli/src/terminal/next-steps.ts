@@ -1,14 +1,16 @@
 import type { ValueObject } from '@colonnade/value';
 import type { Command, Given } from '../command.ts';
+import type { Chosen } from '../host/profiles.ts';
 
 type Suggest = (given: Given['args'] & Given['options'], answer: ValueObject) => string | undefined;
 
 /** Builds a command line that can be pasted into a shell, whatever characters its values contain. */
 function colonnade(parts: TemplateStringsArray, ...values: unknown[]): string {
-  const words = values
-    .map(String)
-    .map((one) => (/^[\w./:@,-]+$/u.test(one) ? one : `'${one.replaceAll("'", "'\\''")}'`));
-  return `colonnade ${String.raw(parts, ...words)}`;
+  return `colonnade ${String.raw(parts, ...values.map(String).map(quote))}`;
+}
+
+function quote(word: string): string {
+  return /^[\w./:@,-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 const explain: Suggest = ({ master, id }) => colonnade`explain ${id} --master ${master}`;
@@ -46,13 +48,21 @@ const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
   'template create': ({ id }) => colonnade`task create ${id} --minion MINION --values FILE`,
   'token create': ({ save, 'inventories-of': master }) => {
     if (master !== undefined) return undefined;
-    return colonnade`login --url URL --token-file ${save === undefined ? 'FILE' : `${save}/token`}`;
+    return colonnade`login --profile NAME --url URL --token-file ${save === undefined ? 'FILE' : `${save}/token`}`;
   },
 };
 
 export function nextStepOf(
   { path }: Command,
   { args, options }: Given,
+  { profile, url }: Chosen,
 ): (answer: ValueObject) => string | undefined {
-  return (answer) => NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], answer);
+  // Without these options, the step would go to the default installation.
+  const chosen = Object.entries({ profile, url }).flatMap(([name, value]) =>
+    value === undefined ? [] : `--${name} ${quote(value)}`,
+  );
+  return (answer) => {
+    const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], answer);
+    return step === undefined || step.startsWith('colonnade login ') ? step : [step, ...chosen].join(' ');
+  };
 }
