@@ -42,10 +42,12 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
     place: placeOf('moved', 'other'),
     value: WHOLE,
   });
-  await create('hid', outline(SEALED, false));
+  await create('hid', outline(SEALED, true));
+  await update('hid', outline(SEALED, false));
   await update('hid', outline(SEALED, true));
   await create('target', outline(SEALED, true));
-  await create('source', outline({ '!secret-ref': 'target' }, false));
+  await create('source', outline({ '!ref': 'nothing' }, false));
+  await update('source', outline({ '!secret-ref': 'target' }, false));
   await remove('source');
   await create('stays', WHOLE);
   await update('stays', WHOLE);
@@ -56,7 +58,8 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   await remove('deleted');
   const left = { '!sealed': 'b'.repeat(12) };
   const other = { '!sealed': 'c'.repeat(12) };
-  await create('emptied', outline({ key: left }, false));
+  await create('emptied', outline({ key: { '!sealed': 'd'.repeat(12) } }, false));
+  await update('emptied', outline({ key: left }, false));
   await remove('emptied');
   await create('receiver', outline({ key: left, other }, false), 'other');
 

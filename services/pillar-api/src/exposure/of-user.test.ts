@@ -30,6 +30,8 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
     write(by, { kind: 'pillar.create', record: { pid, name: pid, ...place, ...contentOf(keys) } });
   const update = (pid: string, keys: string) =>
     write('bob', { kind: 'pillar.update', pid, expectTick: undefined, ...contentOf(keys) });
+  // This pillar is read first, so the user is already known when the search reaches the others.
+  await create('ada', 'first', '');
   await create('ada', 'secret', 'ab');
   await create('ada', 'plain', 'c');
   await create('ada', 'deleted', 'd');

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { joinOutline } from '@colonnade/contracts';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { createReferenceCache } from './reference-cache.ts';
+
+test('a caller sees its own write, even if an earlier read is still under way', async () => {
+  await using dir = await tempDir('references');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const [hasRead, mayAnswer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const references = createReferenceCache({
+    ...store,
+    async listOutlines(page) {
+      const found = await store.listOutlines(page);
+      hasRead.resolve();
+      await mayAnswer.promise;
+      return found;
+    },
+  });
+  const earlier = references();
+  await hasRead.promise;
+  const value = joinOutline(
+    { $enc: { kid: 'k', ct_b64: 'x' } },
+    { value: { '!ref': 'target' }, hidden: false },
+  );
+  const place = { tgtType: 'root', tgtId: 'root', name: 'source', pillarenv: 'base' } as const;
+  const record = { pid: 'source', ...place, value, isSecret: true };
+  await store.write({ by: 'ann', atMs: 0, events: [], mutations: [{ kind: 'pillar.create', record }] });
+  const later = references();
+  mayAnswer.resolve();
+  await earlier;
+  assert.ok((await later).referrers.has('target'));
+});
