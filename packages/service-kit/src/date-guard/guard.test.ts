@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -62,4 +62,13 @@ test("dates an earlier release's folder by one of its files", async (t) => {
   hours.wrong = 9000;
   await using guard = await start();
   assert.equal(guard.trustedNowMs(), undefined);
+});
+
+test('creates a new folder, but not one that was moved away and may be moved back', async () => {
+  await using root = await tempDir('date-guard');
+  const dir = path.join(root.path, 'state');
+  const memory = rememberInFolder(dir);
+  await memory.write('1');
+  await rename(dir, `${dir}.moved`);
+  await assert.rejects(memory.write('2'), { code: 'ENOENT' });
 });

@@ -12,6 +12,7 @@ export type DateMemory = {
 /** @param witness a file whose last change dates a folder that an earlier release wrote */
 export function rememberInFolder(dir: string, witness?: string): DateMemory {
   const file = path.join(dir, '.last-date');
+  let isCreated = false;
   return {
     async read() {
       const line = await readFile(file, 'utf8').catch(ignoreMissing);
@@ -19,7 +20,9 @@ export function rememberInFolder(dir: string, witness?: string): DateMemory {
       return (await stat(witness).catch(ignoreMissing))?.mtimeMs.toFixed();
     },
     async write(line) {
-      await mkdir(dir, { recursive: true, mode: 0o700 });
+      // A folder that vanishes later must stay missing, or moving it back would put it inside the new one.
+      if (!isCreated) await mkdir(dir, { recursive: true, mode: 0o700 });
+      isCreated = true;
       await replaceFile(file, `${line}\n`, { mode: 0o600 });
     },
   };
