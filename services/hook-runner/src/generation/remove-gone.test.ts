@@ -74,3 +74,16 @@ test('a folder that cannot be removed is retried as a deletion', async () => {
   await rm(place);
   assert.deepEqual(await world.remove(), []);
 });
+
+test('a doubted date removes no orphan, and a minion that returns meanwhile is no longer one', async () => {
+  await using dir = await tempDir('gone');
+  let nowMs: number | undefined = 0;
+  const dateGuard = { trustedNowMs: () => nowMs };
+  using runs = openRunStore(path.join(dir.path, 'hooks.sqlite'), { dateGuard });
+  const findLost = (...ids: string[]) => runs.generations.lost(ids.map(east), DAY_MS);
+  findLost('deleted', 'returned');
+  nowMs = undefined;
+  assert.deepEqual(findLost('deleted'), []);
+  nowMs = 2 * DAY_MS;
+  assert.deepEqual(findLost('deleted', 'returned'), [east('deleted')]);
+});

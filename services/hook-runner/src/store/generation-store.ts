@@ -138,10 +138,7 @@ export function createGenerationStore(
     causesOf: touches.causesOf,
     notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
     ...policiesOf(db, write, shared),
-    lost(minions, forMs) {
-      const atMs = dateGuard.trustedNowMs();
-      return atMs === undefined ? [] : noteLost(db, write, minions, atMs, forMs);
-    },
+    lost: (minions, forMs) => noteLost(db, write, minions, dateGuard.trustedNowMs(), forMs),
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
@@ -219,14 +216,16 @@ function noteLost(
   db: Database,
   write: Write,
   minions: readonly MinionName[],
-  nowMs: number,
+  nowMs: number | undefined,
   forMs: number,
 ): readonly MinionName[] {
   const names = JSON.stringify(minions.map(nameOf));
   write(() => {
     db.run('DELETE FROM lost WHERE minion NOT IN (SELECT value FROM json_each(?))', names);
+    if (nowMs === undefined) return;
     db.run('INSERT OR IGNORE INTO lost (minion, since_ms) SELECT value, ? FROM json_each(?)', nowMs, names);
   });
+  if (nowMs === undefined) return [];
   const rows = db.all<{ minion: string }>('SELECT minion FROM lost WHERE since_ms <= ?', nowMs - forMs);
   return rows.map(({ minion }) => minionNamed(minion));
 }
