@@ -59,6 +59,7 @@ test('concurrent replicas produce the same IDs, and destroying a version again g
   assert.deepEqual(typesOf(again), ['destroyed']);
   assert.notEqual(again.ids[0], destroyed.ids[0]);
   assert.deepEqual(typesOf(look(destroyed.published, [gone(400), active], 2)), ['undestroyed', 'destroyed']);
+  assert.deepEqual(eventsSince(again.published, ringOf([gone(400), active], 2), 5000, 0).events, []);
   const erased = look(again.published, [gone(400), active], 2, 5000);
   assert.deepEqual(typesOf(erased), ['erased']);
   assert.deepEqual(look(erased.published, [gone(400), active], 2, 6000).ids, []);

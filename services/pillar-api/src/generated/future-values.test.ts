@@ -20,3 +20,10 @@ test('a password from the future is due within one period, on the same day after
   assert.equal(dueMs(slot), 40 * DAY_MS);
   assert.equal(dueMs(madeOn(400, { type: 'password' })), Infinity);
 });
+
+test('a certificate from the future is due at once, unless the date was set back', (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  const slot = madeOn(400, { type: 'certificate' });
+  assert.equal(createFutureSchedule({ isSetBack: () => false })(slot), 0);
+  assert.equal(createFutureSchedule({ isSetBack: () => true })(slot), Infinity);
+});
