@@ -41,3 +41,14 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
   assert.throws(() => checkCertificates([file('late', -6, 1)], 30), /CN=late/u);
   assert.throws(() => checkCertificates([onSchedule, file('yearly', -340, 25)], 30), /CN=yearly/u);
 });
+
+test('an expired CA fails only if it issued the certificate beside it', { skip }, async (t) => {
+  await using dir = await tempDir('certificate-files');
+  const [issuer, unrelated] = [makeCa(dir.path, 'issuer'), makeCa(dir.path, 'unrelated')];
+  const { cert } = issuer.issue('server', { notBefore: inDays(-1), notAfter: inDays(400) });
+  const later = Date.now() + 40 * 86_400_000;
+  t.mock.method(Date, 'now', () => later);
+  const checkWith = (ca: string) => checkCertificates([{ name: 'chain.crt', pem: cert + ca }], 30);
+  assert.match(checkWith(unrelated.cert), /^valid for/u);
+  assert.throws(() => checkWith(issuer.cert), /CN=issuer/u);
+});

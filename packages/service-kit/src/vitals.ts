@@ -79,15 +79,18 @@ export const splitCertificates = (pem: string): string[] => pem.match(PEM) ?? []
 
 /**
  * Returns the certificates of a bundle whose expiry matters, soonest first. A renewed CA appears twice, so its later
- * expiry counts. An expired CA alongside other certificates is a leftover, and is ignored.
+ * expiry counts. An expired CA alongside other certificates is a leftover, unless it issued the bundle's leaf.
  */
 export function listCertificatesInUse(pem: string): Certificate[] {
-  const all = splitCertificates(pem)
-    .map((one) => new X509Certificate(one))
+  const parsed = splitCertificates(pem).map((one) => new X509Certificate(one));
+  const issuer = parsed.find(({ ca }) => !ca)?.issuer;
+  const all = parsed
     .map((one) => describe(one, one.subject ?? ''))
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
   const latest = all.filter((one) => one === all.findLast(({ name }) => name === one.name));
-  const inUse = latest.filter(({ is_ca, ends_at_ms }) => !is_ca || ends_at_ms > Date.now());
+  const inUse = latest.filter(
+    ({ name, is_ca, ends_at_ms }) => !is_ca || name === issuer || ends_at_ms > Date.now(),
+  );
   return inUse.length > 0 ? inUse : latest;
 }
 
