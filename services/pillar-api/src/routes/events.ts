@@ -76,7 +76,7 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
     const why = 'this event has expired or was removed to make room, and hook-runner has no copy';
     const how =
-      'hook-runner discards its copy once the hooks succeed; see the RETRIED column of "colonnade events dead"';
+      'hook-runner discards its copy once the hooks succeed, and "colonnade events dead" then shows the event as retried';
     throw new ColonnadeError('not_found', `${why}. ${how}`, { cause });
   }
 }
