@@ -154,5 +154,6 @@ async function* readDeadLetters(
     found += 1;
     yield one;
   }
-  if (found === 0) session.out.note('there are no dead letters');
+  const of = stream === 'EVENTS_DEAD' ? ' from refused events or failed hooks' : '';
+  if (found === 0) session.out.note(`there are no dead letters${of}`);
 }

@@ -193,7 +193,8 @@ export const DEPLOY = [
       const mark = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
       const row = (one: Finding) => [`${mark(one)} ${one.check}`, one.detail] as const;
       if (session.json) await session.out.json(fromPlain({ findings }));
-      else await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row));
+      else
+        await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row), { wraps: true });
       const checks = findings.filter(({ check }) => check !== 'health');
       session.out.note(`${faults.length} of ${checks.length} checks failed`);
       return faults.length === 0 ? EXIT.ok : EXIT.differs;

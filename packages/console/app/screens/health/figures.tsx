@@ -31,7 +31,7 @@ function figuresOf({ problems, services, streams, readers, ends }: HealthReport)
   const days = next && Math.floor((Date.parse(next.at) - Date.now()) / DAY_MS);
   return [
     { label: `${plural(now, 'problem')} now`, value: now, isUrgent: now > 0 },
-    { label: `${plural(soon, 'problem')} soon`, value: soon, isUrgent: soon > 0 },
+    { label: `${plural(soon, 'problem')} to fix soon`, value: soon, isUrgent: soon > 0 },
     { label: plural(services.length, 'process responding', 'processes responding'), value: services.length },
     { label: 'messages waiting', value: readers.reduce((sum, { waiting }) => sum + waiting, 0) },
     { label: 'of the fullest stream is used', value: `${Math.round(100 * fullest)} %` },
