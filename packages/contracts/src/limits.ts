@@ -98,6 +98,8 @@ export const LIMITS = {
   batchBytes: 1024 * 1024,
   /** Changes in one preview. */
   previewChanges: 200,
+  /** No longer limits history. Kept for scripts that read it. */
+  scopeVersions: 20_000,
   /** Lifetime of the sign-in link that `npm start` prints. */
   consoleCodeMs: 3_600_000,
   /** Concurrent audit log searches per audit-sink. */
