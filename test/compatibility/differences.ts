@@ -39,4 +39,14 @@ export const DIFFERENCES: readonly Difference[] = [
       error: new RegExp(`\\$ colonnade ${command}.*\\nprinted, with exit code 0:`, 'u'),
     })),
   },
+  {
+    reason: 'On a terminal, an empty list is a sentence, which has no bold headings.',
+    tests: [
+      {
+        file: 'packages/cli/test/behaviour.long.test.ts',
+        name: 'NO_COLOR turns off bold text',
+        error: /Nothing found/u,
+      },
+    ],
+  },
 ];

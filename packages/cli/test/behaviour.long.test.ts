@@ -175,9 +175,9 @@ describe('guarantees of every command', () => {
   });
 
   test('NO_COLOR turns off bold text', async () => {
-    assert.match((await cli.terminal(['collection', 'list'])).output, /\u001b\[1m/u);
+    assert.match((await cli.terminal(['token', 'list'])).output, /\u001b\[1m/u);
     assert.doesNotMatch(
-      (await cli.terminal(['collection', 'list'], { env: { NO_COLOR: '1' } })).output,
+      (await cli.terminal(['token', 'list'], { env: { NO_COLOR: '1' } })).output,
       /\u001b/u,
     );
   });
