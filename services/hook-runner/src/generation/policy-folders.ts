@@ -46,9 +46,12 @@ export async function readPolicy(folder: string): Promise<{ readonly [name: stri
 }
 
 export function readIfThere(file: string): Promise<Buffer | undefined> {
-  return readFile(file).catch((error: NodeJS.ErrnoException) =>
-    error.code === 'ENOENT' || error.code === 'ENOTDIR' ? undefined : Promise.reject(error),
-  );
+  return readFile(file).catch(unlessMissing);
+}
+
+/** Rethrows an error unless it says that the file does not exist. */
+export function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
 }
 
 export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {

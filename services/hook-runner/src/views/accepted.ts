@@ -1,5 +1,3 @@
-import { stat } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bus, type Route, route } from '@colonnade/bus';
 import {
   type Accepted,
@@ -14,9 +12,8 @@ import { type PolicyFolders, policyFolders, readOrigin, readPolicy } from '../ge
 import type { GenerationStore } from '../store/generation-store.ts';
 import { nameOf } from '../store/touches.ts';
 import { comparePillars } from './diff-policies.ts';
+import { readSettled, unreadablePolicies } from './read-settled.ts';
 
-const TRIES = 50;
-const PAUSE_MS = 10;
 /** How many recent generations to search when explaining why a minion's changes are still pending. */
 const RECENT = 50;
 
@@ -52,20 +49,15 @@ export function acceptedRoutes(
   ];
 }
 
-/** Reads both files from the same generation, even while another generation is swapping the folder. */
-async function readAccepted({
-  current,
-  archive,
-}: PolicyFolders): Promise<(Accepted & { pillar: ValueObject }) | undefined> {
-  const inodeOf = async (folder: string) => (await stat(folder).catch(() => undefined))?.ino;
-  for (let tries = 0; tries < TRIES; tries++) {
-    const inode = await inodeOf(current);
-    if (inode === undefined && (await inodeOf(archive)) === undefined) return undefined;
-    const [pillar, origin] = await Promise.all([readPolicy(current), readOrigin(current)]);
-    if (pillar !== undefined && inode === (await inodeOf(current))) return { ...origin, pillar };
-    await sleep(PAUSE_MS);
-  }
-  throw new ColonnadeError('unavailable', "cannot read this minion's policies");
+async function readAccepted(
+  folders: PolicyFolders,
+): Promise<(Accepted & { pillar: ValueObject }) | undefined> {
+  const { current } = folders;
+  const files = await readSettled(folders, () => Promise.all([readPolicy(current), readOrigin(current)]));
+  if (files === undefined) return undefined;
+  const [pillar, origin] = files;
+  if (pillar === undefined) throw unreadablePolicies();
+  return { ...origin, pillar };
 }
 
 function findFailure(store: GenerationStore, minion: string, since = ''): string | undefined {

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { policyFolders, swapFolders, writeNext } from '../generation/policy-folders.ts';
+import { diffPolicies } from './diff-policies.ts';
+
+test('a diff compares consecutive generations while their folders are being swapped', async () => {
+  await using dir = await tempDir('diff');
+  const folders = policyFolders(dir.path, 'east', 'web-1');
+  const diffAfter = async (turns: number) => {
+    for (let turn = 0; turn < turns; turn++) await setImmediate();
+    return await diffPolicies(dir.path, 'east', 'web-1');
+  };
+  await assert.rejects(diffAfter(0), { code: 'not_found' });
+  await writeNext(folders, '{"v":"0"}');
+  await swapFolders(folders);
+  for (let generation = 1; generation <= 20; generation++) {
+    await writeNext(folders, `{"v":"${generation}"}`);
+    const reads = Array.from({ length: 10 }, (_, turns) => diffAfter(turns));
+    const [, ...diffs] = await Promise.all([swapFolders(folders), ...reads]);
+    for (const { changes } of diffs) {
+      assert.equal(changes.length, 1);
+      const { before, after } = changes[0] ?? {};
+      // A swap begins by deleting the previous policies.
+      if (before !== undefined) assert.equal(Number(after), Number(before) + 1);
+    }
+  }
+});
