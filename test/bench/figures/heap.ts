@@ -64,7 +64,9 @@ async function prepareRounds(bench: BenchStack): Promise<(round: number) => Prom
   const shared = await write.pillar({ tgt_type: 'collection', collection_id: 'role' }, 'rotated', '0', true);
   const minionAt = (turn: number) => String(MINIONS[turn % MINIONS.length]);
   const change = async (round: number) => {
-    await write.update(shared.pid, String(round));
+    const route = `/pillars/${shared.pid}`;
+    const etag = String((await bench.api.call('GET', route)).headers.get('etag'));
+    await bench.api.call('POST', `${route}/replace`, { value: String(round) }, { 'if-match': etag });
     const target = { tgt_type: 'minion', master: MASTER, minion_id: minionAt(round) };
     await write.remove((await write.pillar(target, `brief_${round}`, 'x', true)).pid);
   };

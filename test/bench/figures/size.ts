@@ -3,6 +3,9 @@ import { drive, spreadOf } from '../measure.ts';
 import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
 import { fillPillars, openFilled } from '../parts/fill.ts';
 
+/** Without these, the first size would be measured before the services' code has been optimized. */
+const WARM_UP_MERGES = 5000;
+
 /** Repeats the same merge as the estate grows. */
 export const size: Figure = {
   name: 'size',
@@ -13,6 +16,7 @@ export const size: Figure = {
     await fillBenchEstate(bench.api, 'm1');
     await using store = await openFilled(bench.place);
     const ask = () => askForPillar(bridge);
+    for (let merges = 0; merges < WARM_UP_MERGES; merges++) await ask();
     const rows: Row[] = [];
     let filled = 0;
     for (const pillars of [100, 1000, 10_000, 100_000, ...(large ? [1_000_000] : [])]) {
