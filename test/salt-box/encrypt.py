@@ -1,4 +1,4 @@
-"""Encrypts values as in docs/reference/values.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
+"""Encrypts values as in docs/reference/secret-format.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
 
 import base64
 import json
