@@ -1,4 +1,9 @@
-// npm runs this before packing the repository, including when it installs from git.
+// npm runs this before packing the repository, including when it installs from git, and with --clean after `npm pack`.
+import { execFileSync } from 'node:child_process';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 import { ensureBundle } from './bootstrap/bundle.mjs';
 
-await ensureBundle();
+const { node } = await ensureBundle();
+const script = fileURLToPath(new URL('forwarding-pages.ts', import.meta.url));
+execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });

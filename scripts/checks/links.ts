@@ -45,7 +45,7 @@ function parentsOf(file: string): string[] {
 }
 
 /** Returns the anchors that GitHub generates for a page's headings. */
-function anchorsOf(text: string): ReadonlySet<string> {
+export function anchorsOf(text: string): ReadonlySet<string> {
   return new Set(
     Array.from(text.matchAll(/^#+ (.*)$/gmu), ([, title = '']) =>
       title

@@ -7,7 +7,6 @@ import { hooksPage } from './hooks.ts';
 import { httpPage } from './http.ts';
 import { limitsPage } from './limits.ts';
 import { metricsPage } from './metrics.ts';
-import { FORWARDING_PAGES } from './moved-pages.ts';
 import { settingsPage } from './settings.ts';
 
 /** The generated pages, by their path in the repository. */
@@ -22,5 +21,4 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/errors.md': errorsPage,
   'docs/reference/bus.md': busPage,
   'docs/reference/hooks.md': hooksPage,
-  ...FORWARDING_PAGES,
 };

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { toolsCache } from '@colonnade/embedded/servers';
+import { forwardingPages } from '../../packages/deploy/src/moved-pages.ts';
 import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
@@ -57,7 +58,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     );
     assert.deepEqual(
       files.map((one) => withoutHash(path.relative(installed, path.join(one.parentPath, one.name)))).sort(),
-      packageFiles().map(withoutHash).sort(),
+      [...new Set([...packageFiles(), ...forwardingPages().keys()])].map(withoutHash).sort(),
     );
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
@@ -84,6 +85,10 @@ describe('the npm package', { timeout: 900_000 }, () => {
     tarball = path.join(repository, readdirSync(repository).find((name) => name.endsWith('.tgz')) ?? '');
   });
   after(() => owned.disposeAsync());
+
+  test('packing leaves no forwarding pages in the checkout', async () => {
+    assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
+  });
 
   test('installs from the tarball, with the console and the API documentation', async () => {
     const command = await install('tarball', tarball);

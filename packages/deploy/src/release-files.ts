@@ -3,11 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { bundleOf, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
+import { writeForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
 const ALWAYS = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
 
-/** The package's files, as sorted relative paths. */
+/** The package's files, as sorted relative paths. A checkout normally lacks the forwarding pages. */
 export function packageFiles(): string[] {
   const { files } = JSON.parse(readFileSync(path.join(PACKAGE_ROOT, 'package.json'), 'utf8')) as {
     files: string[];
@@ -31,6 +32,7 @@ export function workingFiles(): string[] {
 /** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
 export function writeRelease(folder: string): void {
   for (const file of packageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
+  writeForwardingPages(folder);
   for (const [name, source] of Object.entries(PROGRAMS)) {
     const bundle = path.relative(path.dirname(source), bundleOf(name as ProgramName));
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });
