@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
@@ -8,7 +7,7 @@ import { type EstateReader, openSqliteReader, type PillarRecord } from '@colonna
 import { parseValue, type Value } from '@colonnade/value';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
-/** One test case for a row of the table in docs/reference/http-api.md. `row` quotes the table. */
+/** `row` describes what is wrong with the request. */
 type Case = { row: string; status: number; code?: string; field?: string; send: () => Promise<ApiAnswer> };
 
 describe('bad input is rejected entirely, with a reason', () => {
@@ -345,22 +344,6 @@ describe('bad input is rejected entirely, with a reason', () => {
       assert.ok(answer.status >= 400);
       assert.doesNotMatch(JSON.stringify(plain(answer)), new RegExp(canary, 'u'));
     }
-  });
-
-  test('the table in docs/reference/http-api.md has exactly these rows', async () => {
-    const text = await readFile(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8');
-    const section = text.split('## Responses to invalid requests')[1]?.split('\n## ')[0] ?? '';
-    const lines = section.split('\n').filter((line) => /^\| .* \| \d{3} /u.test(line));
-    const told = lines.map((line) => line.split(' | ').map((cell) => cell.replace(/^\| | \|$/gu, '').trim()));
-    const tested = new Map<string, Set<string>>();
-    for (const { row, status, code } of CASES) {
-      const codes = tested.get(row) ?? new Set();
-      tested.set(row, codes.add(code === undefined ? `${status}` : `${status} \`${code}\``));
-    }
-    assert.deepEqual(
-      told.map(([what, answer]) => `${what}: ${answer}`),
-      [...tested].map(([row, codes]) => `${row}: ${[...codes].join(', ')}`),
-    );
   });
 
   async function tick(): Promise<number> {

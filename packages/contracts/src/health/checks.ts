@@ -47,7 +47,7 @@ export const HEALTH_CHECKS = {
     kind: 'service',
     needs: ['nats'],
     limits: { inboxMissingMs: 30_000 },
-    when: "a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding; there are subscriptions but no exchange; an inbox has been missing for {inboxMissingMs}; a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out); or a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+    when: "any of these is true:<br>• a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding<br>• there are subscriptions but no exchange<br>• an inbox has been missing for {inboxMissingMs}<br>• a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out)<br>• a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
     alert: 'PartDoesNotAnswer',
     summary: '@ is not responding.',
   },
