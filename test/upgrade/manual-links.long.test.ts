@@ -27,7 +27,7 @@ function resolves(folder: string, link: string): boolean {
   const text = readFileSync(file, 'utf8');
   if (anchor !== undefined && !anchorsOf(text).has(anchor)) return false;
   if (!text.startsWith('This page has moved')) return true;
-  return text.matchAll(/\]\((.+)\)/gu).every(([, to = '']) => resolves(path.dirname(file), to));
+  return [...text.matchAll(/\]\((.+)\)/gu)].every(([, to = '']) => resolves(path.dirname(file), to));
 }
 
 test('the package has every page and heading that an earlier release names', async (t) => {
