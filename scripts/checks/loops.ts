@@ -6,7 +6,7 @@ const SERVICE_CODE =
   /^(?:services\/[^/]+|packages\/(?:audit|audit-webhook|bus|estate-store|identity|keyring|service-kit))\/src\/.*(?<!\.test)\.ts$/;
 const OWN_LOOP = /\bsetInterval\(|\bwhile \(![\w.?]*\.aborted\)/;
 
-/** The service kit itself, and loops that are tuned for speed. packages/service-kit/README.md lists them too. */
+/** The service kit itself, and loops that are tuned for speed. */
 const ALLOWED = [
   'packages/service-kit/src/jobs/',
   'packages/service-kit/src/run-service.ts',
