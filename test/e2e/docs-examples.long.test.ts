@@ -18,7 +18,6 @@ import { areGenerationsIdle } from './generations-idle.ts';
  */
 const ROWS = [
   [
-    'start/why',
     'start/concepts',
     'pillars/command-line',
     'security/exposure',

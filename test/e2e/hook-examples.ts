@@ -1,8 +1,19 @@
 /** A hook, the command that runs it by hand, and what it prints. */
 export type Example = { event: string; name: string; script: string; command: string; says: string };
 
-/** One hook for each event that has no example in docs/automation/hooks.md. */
+/** One hook for each event that has no section under "Examples" in docs/automation/hooks.md. */
 export const MORE_EXAMPLES: readonly Example[] = [
+  {
+    event: 'node-pre-deletion',
+    name: '10-keep-databases',
+    script: `#!/bin/sh
+case ",$RUDDER_NODE_ROLES," in
+*,database,*) echo "$RUDDER_NODE_ID holds data" >&2; exit 1 ;;
+esac
+echo "$RUDDER_NODE_ID may go"`,
+    command: 'hooks run node-pre-deletion --master salt-east --minion shop-1.example',
+    says: 'shop-1.example may go',
+  },
   {
     event: 'node-inventory-received-pending',
     name: '20-ask',
