@@ -26,16 +26,25 @@ const PEM_END = '-----END ';
 
 export const checkJson = (content: Buffer): undefined => void JSON.parse(String(content));
 
+type Copies = {
+  (): NeededFile[];
+  /** Looks at one file now, so that its copy doesn't lag behind a change that this process has made. */
+  update(rule: FileRule): void;
+};
+
 /** Keeps the last good content of small files in memory. A file stays needed even if `list` no longer returns it. */
-export function keepCopies(list: () => readonly FileRule[]): () => NeededFile[] {
+export function keepCopies(list: () => readonly FileRule[]): Copies {
   const files = new Map<string, NeededFile>();
-  return () => {
-    for (const rule of list()) {
-      const forget = () => void files.delete(rule.path);
-      if (!files.has(rule.path)) files.set(rule.path, keepCopy(rule, forget));
-    }
+  const keep = (rule: FileRule) => {
+    const file = files.get(rule.path) ?? keepCopy(rule, () => void files.delete(rule.path));
+    files.set(rule.path, file);
+    return file;
+  };
+  const listAll = () => {
+    for (const rule of list()) keep(rule);
     return [...files.values()];
   };
+  return Object.assign(listAll, { update: (rule: FileRule) => void keep(rule).findFault() });
 }
 
 function keepCopy(rule: FileRule, forget: () => undefined): NeededFile {

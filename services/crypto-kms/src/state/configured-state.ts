@@ -3,16 +3,12 @@ import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { State } from '@colonnade/keyring';
-import {
-  COPY_FILE,
-  folderState,
-  openStateDir,
-  openStreamState,
-  type ReplicaOptions,
-} from '@colonnade/keyring';
+import { COPY_FILE, openStateDir, openStreamState, type ReplicaOptions } from '@colonnade/keyring';
+import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
 import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
+import { watchStateFolder } from './needed-files.ts';
 
 /**
  * Opens the folder or stream that `KMS_STATE` selects.
@@ -22,7 +18,7 @@ export async function openConfiguredState(
   config: KmsConfig,
   roots: ConfiguredRoots,
   connect: () => Promise<Bus>,
-): Promise<{ shared: State; usedGrants: UsedGrants }> {
+): Promise<{ shared: State; usedGrants: UsedGrants; listFiles(): NeededFile[] }> {
   const { stateDir } = config;
   openStateDir(stateDir);
   if (config.state === 'stream') {
@@ -30,6 +26,7 @@ export async function openConfiguredState(
     return {
       shared: await openStreamState(replicaOptionsOf(config, roots, bus)),
       usedGrants: usedGrantsInStream(bus),
+      listFiles: () => [],
     };
   }
   // A process that kept using the folder would create keys that no other process has.
@@ -37,7 +34,8 @@ export async function openConfiguredState(
     const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
     throw new ColonnadeError('misconfigured', `the state in ${stateDir} was moved to a stream: ${fix}`);
   }
-  return { shared: folderState(stateDir), usedGrants: openUsedGrants(stateDir) };
+  const { state, listFiles } = watchStateFolder(stateDir, roots.root);
+  return { shared: state, usedGrants: openUsedGrants(stateDir), listFiles };
 }
 
 /**

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { openKeyring, toRootKey } from '@colonnade/keyring';
 import { keepCopies } from '@colonnade/service-kit/restart';
 import { z } from 'zod';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { listStateFiles } from './needed-files.ts';
+import { listKeyFiles, watchStateFolder } from './needed-files.ts';
 
 const makeRoot = () => toRootKey(createSecretKey(randomBytes(32)));
 
 test('routine changes to the state are not losses, but a regenerated key and a deleted CA are', async () => {
   await using dir = await tempDir('needed');
-  const [state, root] = [folderState(dir.path), makeRoot()];
-  const list = keepCopies(() => listStateFiles(dir.path, root));
-  const faults = () => list().flatMap((file) => file.findFault() ?? []);
+  const root = makeRoot();
+  const { state, listFiles } = watchStateFolder(dir.path, root);
+  const faults = () => listFiles().flatMap((file) => file.findFault() ?? []);
   const add = (name: string) => {
     state.open(path.dirname(name));
     return state.create(name, z.object({}), {});
@@ -39,4 +39,36 @@ test('routine changes to the state are not losses, but a regenerated key and a d
   rmSync(state.place('keyring/pillars'), { recursive: true });
   await openKeyring({ ...options, nowMs: () => 2 });
   assert.deepEqual(faults().sort(), ['holds a different key', 'is missing', 'is missing']);
+});
+
+test('a folder that is written back has the changes made since the last check', async () => {
+  await using dir = await tempDir('needed');
+  const { state, listFiles } = watchStateFolder(dir.path, makeRoot());
+  const findLost = () => listFiles().filter((file) => file.findFault() !== undefined);
+  const zEntry = z.object({ deleted: z.boolean().optional() });
+  const groups = ['readers', 'revoked', 'sign-ins'];
+  for (const group of groups) state.open(group);
+  for (const name of ['ann', 'bootstrap']) await state.create(`readers/${name}.json`, zEntry, {});
+  assert.deepEqual(findLost(), []);
+
+  await state.remove('readers/ann.json');
+  await state.replace('readers/bootstrap.json', zEntry, { deleted: true });
+  await state.create('revoked/stolen', zEntry, {});
+  await state.create('sign-ins/passing.json', zEntry, {});
+  rmSync(dir.path, { recursive: true });
+  for (const file of findLost()) await file.writeBack();
+  for (const group of groups) state.open(group);
+  assert.deepEqual(groups.map(state.list), [['bootstrap.json'], ['stolen'], []]);
+  assert.deepEqual(await state.read('readers/bootstrap.json', zEntry), { deleted: true });
+});
+
+test('a configured KEK file is needed even if there is a keyring', async () => {
+  await using dir = await tempDir('needed');
+  const [kekFile, rootKeyFile] = [path.join(dir.path, 'kek'), path.join(dir.path, 'root')];
+  for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
+  const list = keepCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
+  const faults = () => list().flatMap((file) => file.findFault() ?? []);
+  assert.deepEqual(faults(), []);
+  rmSync(kekFile);
+  assert.deepEqual(faults(), ['is missing']);
 });

@@ -1,17 +1,18 @@
 import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
-import { isSameVersion, type RootKey } from '@colonnade/keyring';
-import { checkJson, type FileRule } from '@colonnade/service-kit/restart';
+import { folderState, isSameVersion, type RootKey, type State } from '@colonnade/keyring';
+import { checkJson, type FileRule, keepCopies, type NeededFile } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import { loadKek } from '../keyring/configured-keys.ts';
 
 const OTHER_KEY = 'holds a different key';
 
 /** Lists the files of the root key and the KEK, which must keep the keys that they hold now. */
-export function listKeyFiles(
-  { rootKeyFile, kekFile, kid }: KmsConfig,
-  root: RootKey | undefined,
-): FileRule[] {
+export function listKeyFiles({
+  rootKeyFile,
+  kekFile,
+  kid,
+}: Pick<KmsConfig, 'rootKeyFile' | 'kekFile' | 'kid'>): FileRule[] {
   return [rootKeyFile, kekFile].flatMap((file) => {
     if (file === undefined) return [];
     const check = (_: Buffer, earlier: Buffer) => {
@@ -20,32 +21,56 @@ export function listKeyFiles(
         ? undefined
         : OTHER_KEY;
     };
-    // A keyring has its own copy of an imported KEK.
-    const isRetired = () => file !== rootKeyFile && root !== undefined;
-    return { path: file, isIrreplaceable: true, check, isRetired };
+    return { path: file, isIrreplaceable: true, check };
   });
 }
 
-/** Lists the lasting files of a state folder. One-time tokens are left out, so that a used one never comes back. */
-export function listStateFiles(dir: string, root: RootKey | undefined): FileRule[] {
-  const find = (pattern: string) =>
-    globSync(pattern, { cwd: dir }).map((name) => ({
-      path: path.join(dir, name),
-      isPrivate: true,
-      check: checkJson,
-    }));
+/**
+ * Opens a state folder, and keeps copies of its lasting files. Each write updates its copy before it returns, because a
+ * stale copy would undo a revocation or lose a new key.
+ */
+export function watchStateFolder(
+  dir: string,
+  root: RootKey | undefined,
+): { state: State; listFiles(): NeededFile[] } {
+  const folder = folderState(dir);
+  const kinds = Object.entries(rulesByPattern(dir, root));
+  const listRules = (find: (pattern: string) => string[]) =>
+    kinds.flatMap(([pattern, ruleOf]) =>
+      find(pattern)
+        .map(folder.place)
+        .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...ruleOf(file) })),
+    );
+  const copies = keepCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
+  const update = (name: string) => () => {
+    for (const rule of listRules((pattern) => (path.matchesGlob(name, pattern) ? [name] : [])))
+      copies.update(rule);
+  };
+  const state: State = {
+    ...folder,
+    create: (name, schema, content) => folder.create(name, schema, content).finally(update(name)),
+    replace: (name, schema, content) => folder.replace(name, schema, content).finally(update(name)),
+    remove: (name) => folder.remove(name).finally(update(name)),
+  };
+  return { state, listFiles: copies };
+}
+
+/** One-time tokens are left out, so that a used one never comes back. */
+function rulesByPattern(
+  dir: string,
+  root: RootKey | undefined,
+): Record<string, (file: string) => Partial<FileRule>> {
   const checkVersion = (content: Buffer, earlier: Buffer) =>
     isSameVersion(content, earlier, root) ? undefined : OTHER_KEY;
-  const hasLaterStep = (file: string) =>
-    find(`authorities/${path.basename(file).split('.')[0]}.*.json`).some((other) => other.path > file);
-  return [
-    ...find('keyring/*/v*.json').map((file) => ({ ...file, check: checkVersion })),
-    ...find('{identity-key,mac-key,keyring/*.changes/*}.json'),
-    ...find('authorities/*.json').map((file) => ({ ...file, isRetired: () => hasLaterStep(file.path) })),
+  const hasLaterStep = (name: string) =>
+    globSync(`${name.split('.')[0]}.*.json`, { cwd: path.join(dir, 'authorities') }).some(
+      (other) => other > name,
+    );
+  return {
+    'keyring/*/v*.json': () => ({ check: checkVersion }),
+    '{identity-key,mac-key,keyring/*.changes/*}.json': () => ({}),
+    'authorities/*.json': (file) => ({ isRetired: () => hasLaterStep(path.basename(file)) }),
     // Any replica may remove these entries, so only the loss of their whole folder counts.
-    ...find('{readers,revoked,host-keys}/*').map((file) => ({
-      ...file,
-      isRetired: () => existsSync(path.dirname(file.path)),
-    })),
-  ];
+    '{readers,revoked,host-keys}/*': (file) => ({ isRetired: () => existsSync(path.dirname(file)) }),
+  };
 }
