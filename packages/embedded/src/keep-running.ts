@@ -1,5 +1,6 @@
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
+import { startLogRotation } from './rotate-log.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { Report } from './servers/tools.ts';
 
@@ -10,17 +11,22 @@ const SETTLED_MS = 60_000;
 /**
  * Restarts a server with increasing delays whenever it exits unexpectedly, and reports each restart, until `stopped` is
  * aborted.
+ * @param logMib the size at which its log is rotated, if any
  */
 export async function keepRunning(
   name: string,
   server: RunningServer,
   report: Report,
   stopped: AbortSignal,
+  logMib?: number,
 ): Promise<void> {
   let restarts = 0;
   while (!stopped.aborted) {
     const since = performance.now();
+    const rotation = logMib === undefined ? undefined : startLogRotation(server.logFile, logMib, report);
     const exit = await server.endedByItself();
+    // A restart looks for the ready line at an offset in the log, so the log must not shrink meanwhile.
+    await rotation?.stop();
     if (stopped.aborted) return;
     if (performance.now() - since > SETTLED_MS) restarts = 0;
     report(

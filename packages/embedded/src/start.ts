@@ -32,6 +32,7 @@ export type StartOptions = {
   eventsMib: number | undefined;
   serviceEventsMib: number | undefined;
   auditMib: number | undefined;
+  logMib: number | undefined;
   /** An absolute path. */
   auditPolicy: string | undefined;
   auditWebhook: string | undefined;
@@ -122,7 +123,8 @@ export async function start(options: StartOptions): Promise<void> {
     ].join('\n\n'),
   );
   const stopped = new AbortController();
-  for (const [name, server] of partsOf(stack)) void keepRunning(name, server, report, stopped.signal);
+  for (const [name, server] of partsOf(stack))
+    void keepRunning(name, server, report, stopped.signal, options.logMib);
   await asked;
   report('stopping');
   stopped.abort();

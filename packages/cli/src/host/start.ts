@@ -59,6 +59,7 @@ export const start = defineCommand({
       eventsMib: sizeOf('EVENTS_MAX_MIB', env),
       serviceEventsMib: sizeOf('SERVICE_EVENTS_MAX_MIB', env),
       auditMib: sizeOf('AUDIT_MAX_MIB', env),
+      logMib: sizeOf('LOG_MAX_MIB', env),
       auditPolicy: file('--audit-policy', options['audit-policy']),
       auditWebhook: file('--audit-webhook', options['audit-webhook']),
       kubeconfig: file('--kubeconfig', options.kubeconfig),
