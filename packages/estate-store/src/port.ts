@@ -58,7 +58,7 @@ export type EstateSnapshot = {
 
 export type PillarFilter = {
   tgtTypes: readonly TgtType[];
-  tgtId?: string;
+  tgtId?: string | readonly string[];
   pillarenv?: string;
   name?: string;
   /** Only the pillars of this master's minions. */

@@ -128,6 +128,7 @@ export function testPillars(create: h.CreateHarness): void {
       assert.deepEqual(await pids({ tgtTypes: ['root'] }), ['p1', 'p2']);
       assert.deepEqual(await pids({ tgtTypes: ['root', 'task'], name: 'a' }), ['p1', 'p2', 'p3']);
       assert.deepEqual(await pids({ tgtTypes: ['task'], tgtId: 't2' }), ['p4']);
+      assert.deepEqual(await pids({ tgtTypes: ['task'], tgtId: ['t0', 't1'] }), ['p3']);
       assert.deepEqual(await pids({ tgtTypes: ['root', 'task'], pillarenv: 'prod', name: 'a' }), ['p2']);
     });
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
+import { ColonnadeError, joinOutline, startCall, taskEnv } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -12,6 +12,16 @@ const SEALED = { '!sealed': 'a'.repeat(12) };
 const outline = (value: Value, hidden: boolean) => joinOutline(WHOLE, { value, hidden });
 const placeOf = (name: string, pillarenv: string) =>
   ({ tgtType: 'root', tgtId: 'root', name, pillarenv }) as const;
+const WEB = { master: 'm', id: 'web' };
+const REGISTER: Mutation[] = [
+  {
+    kind: 'master.put',
+    expect: 'absent',
+    record: { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
+  },
+  { kind: 'minion.put', expect: 'absent', record: { ...WEB, collections: [], registeredBy: 'ann' } },
+];
+const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
 
 test('a minion may know secrets that were later moved, hidden or no longer referenced', async () => {
   await using dir = await tempDir('exposure');
@@ -23,16 +33,7 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   const update = (pid: string, value: Value) =>
     write({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: true });
   const remove = (pid: string) => write({ kind: 'pillar.delete', pid, expectTick: undefined });
-  await write({
-    kind: 'master.put',
-    expect: 'absent',
-    record: { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
-  });
-  await write({
-    kind: 'minion.put',
-    expect: 'absent',
-    record: { master: 'm', id: 'web', collections: [], registeredBy: 'ann' },
-  });
+  for (const mutation of REGISTER) await write(mutation);
 
   const expectTick = await create('moved', WHOLE);
   await write({
@@ -63,7 +64,6 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   await remove('emptied');
   await create('receiver', outline({ key: left, other }, false), 'other');
 
-  const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
   const deps = { store, bus, call: startCall(60_000) };
   const { findings, limits } = await findForMinion(deps, { master: 'm', id: 'web', collections: [] });
   assert.deepEqual(findings.map(({ pillar, why }) => `${pillar.pillarenv} ${pillar.name} ${why}`).sort(), [
@@ -74,4 +74,45 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
     'other receiver former-scope',
   ]);
   assert.match(String(limits), /other environments, which could not be listed: there is no log/u);
+});
+
+test("the secrets of a minion's tasks are found without a query for each task", async (t) => {
+  await using dir = await tempDir('exposure');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const task = { templateId: 't', minions: [WEB], collections: [], expiresAtMs: undefined };
+  const secretOf = (id: string): Mutation => ({
+    kind: 'pillar.create',
+    record: {
+      pid: id,
+      name: id,
+      tgtType: 'task',
+      tgtId: id,
+      pillarenv: taskEnv(id),
+      value: WHOLE,
+      isSecret: true,
+    },
+  });
+  const mutations: Mutation[] = [
+    ...REGISTER,
+    { kind: 'template.put', expect: 'absent', record: { id: 't', name: 't', schema: true } },
+    ...Array.from(
+      { length: 300 },
+      (_, i): Mutation => ({ kind: 'task.create', record: { ...task, id: `k${i}` } }),
+    ),
+    ...['k0', 'k1', 'k99'].map(secretOf),
+  ];
+  const end: Mutation = { kind: 'task.setState', id: 'k1', expectTick: undefined, state: 'succeeded' };
+  for (const batch of [mutations, [end]])
+    await store.write({ by: 'ann', atMs: 0, events: [], mutations: batch });
+  const { mock } = t.mock.method(store, 'listPillars');
+  const { findings } = await findForMinion(
+    { store, bus, call: startCall(60_000) },
+    { ...WEB, collections: [] },
+  );
+  assert.deepEqual(findings.map(({ pillar, why }) => `${pillar.name} ${why}`).sort(), [
+    'k0 scope',
+    'k1 former-scope',
+    'k99 scope',
+  ]);
+  assert.ok(mock.callCount() < 10, `${mock.callCount()} queries`);
 });

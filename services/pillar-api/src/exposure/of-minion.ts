@@ -103,7 +103,7 @@ export async function findForMinion(deps: Deps, asked: MinionQuery, cursor?: str
     scopes.push([{ tgtTypes: ['root', 'minion', 'task_tpl'], pillarenv }, isPresent]);
   for (const [tgtId, isPresent] of tree.reached)
     scopes.push([{ tgtTypes: ['collection'], tgtId }, isPresent]);
-  for (const [tgtId, isPresent] of tasks) scopes.push([{ tgtTypes: ['task'], tgtId }, isPresent]);
+  scopes.push(...scopesOfTasks(tasks));
   const pillars = new Map<PillarRecord, Why>();
   for (const [filter, isPresent] of scopes) {
     for await (const pillar of everyRow((page) => store.listPillars(filter, page)))
@@ -132,6 +132,15 @@ export async function findForMinion(deps: Deps, asked: MinionQuery, cursor?: str
   ];
   const limits = [...describeLives(lives), ...tree.gaps, ...requested.limits];
   return { findings, limits: [...new Set(limits)], next: requested.next };
+}
+
+const TASKS_AT_ONCE = 250;
+
+/** Groups tasks into a few queries, because a minion collects thousands of them over the years. */
+function* scopesOfTasks(tasks: Reached): Generator<[PillarFilter, boolean]> {
+  for (const [isPresent, ids] of Map.groupBy(tasks.keys(), (id) => tasks.get(id) === true))
+    for (let at = 0; at < ids.length; at += TASKS_AT_ONCE)
+      yield [{ tgtTypes: ['task'], tgtId: ids.slice(at, at + TASKS_AT_ONCE) }, isPresent];
 }
 
 /** A minion's history under one master and ID. */
