@@ -5,5 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { ensureBundle } from './bootstrap/bundle.mjs';
 
 const { node } = await ensureBundle();
-const script = fileURLToPath(new URL('forwarding-pages.ts', import.meta.url));
-execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });
+// `npx .` runs this too, but packs nothing. With a git URL, npx first runs `npm install`, which writes the pages.
+if (process.env.npm_command !== 'exec') {
+  const script = fileURLToPath(new URL('forwarding-pages.ts', import.meta.url));
+  execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });
+}

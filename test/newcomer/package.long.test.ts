@@ -122,6 +122,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   test('runs with npx, from the tarball and in the checkout', async () => {
     assert.match(await run(emptyFolder('npx'), ['npx', '--yes', `file:${tarball}`, '--version']), VERSION);
     assert.match(await run(repository, ['npx', '.', '--version']), VERSION);
+    assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
   });
 
   // npm builds the package in the same way as for git+https.
