@@ -5,6 +5,7 @@ import { closest } from '@colonnade/contracts/closest';
 import { findYamlSlip } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
+import { KUBERNETES_KEYS } from './kubernetes-keys.ts';
 import { findUrlError } from './mongodb-url.ts';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
 import { findPlacementError, PLACED, zInstances } from './placement.ts';
@@ -82,6 +83,7 @@ const zFields = z.strictObject({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,62}$/u, 'must be the name of a namespace')
     .optional(),
+  ...KUBERNETES_KEYS,
   instances: zInstances.optional(),
   mongodb: z
     .string('must be the URL of a replica set')
@@ -164,6 +166,11 @@ const zDescription = zFields
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })
+  .superRefine((d, context) => {
+    for (const key of Object.keys(KUBERNETES_KEYS))
+      if (d.hosts && key in d) context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
+  })
+  .refine((d) => !d.outside?.exchange || d.exchange, 'outside: "exchange" needs "exchange: true"')
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
 export type Description = z.infer<typeof zDescription>;
