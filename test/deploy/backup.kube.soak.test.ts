@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import * as contracts from '@colonnade/contracts';
-import { BEAT_FILE } from '../../packages/deploy/src/runtimes/pods.ts';
+import { BEAT_FILE } from '../../packages/deploy/src/runtimes/kubernetes/pods.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { buildImage, skipWithoutImage } from '../support/image.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';

@@ -11,7 +11,7 @@ import { missingNamedFiles } from './named-files.ts';
 import { configDir, SERVICES } from './parts.ts';
 import { rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
-import { kubernetesFiles } from './runtimes/kubernetes.ts';
+import { kubernetesFiles } from './runtimes/kubernetes/files.ts';
 import { writePrivate } from './secrets.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
 import type { Files } from './text.ts';

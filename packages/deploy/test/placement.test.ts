@@ -18,7 +18,7 @@ import { type Installation, instancesOf, nameOf, openInstallation, partsOn } fro
 import { scrapeFile } from '../src/operator-files.ts';
 import type { Service } from '../src/parts.ts';
 import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
-import { manifestsOf } from '../src/runtimes/kubernetes.ts';
+import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
 import { digest, type Files } from '../src/text.ts';
 
 const skip = skipWithoutPrograms('openssl');

@@ -5,7 +5,7 @@ import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
-import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/pods.ts';
+import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/kubernetes/pods.ts';
 import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
 import { probe } from '../servers/probe.ts';
 import { messageOf } from '../text.ts';

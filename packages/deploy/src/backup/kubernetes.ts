@@ -10,8 +10,9 @@ import { type Program, readOutput, saveOutput, startProgram, startTar } from '..
 import { retry } from '../retry.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
-import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
-import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
+import { manifestsOf } from '../runtimes/kubernetes/files.ts';
+import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/kubernetes/pods.ts';
+import { claimOf, workloadOf } from '../runtimes/kubernetes/workloads.ts';
 import { digest, messageOf } from '../text.ts';
 import { type Folder, foldersToRestore } from './folders.ts';
 import { ESTATE, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';

@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { type Program, readOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
-import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/pods.ts';
+import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/kubernetes/pods.ts';
 import { messageOf } from '../text.ts';
 import { SILENCE_S } from './manifest.ts';
 

@@ -1,19 +1,19 @@
 import { readdirSync } from 'node:fs';
 import { bundleOf } from '@colonnade/service-kit/programs';
-import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
-import { DOCTOR_KEY } from '../config/sign-in.ts';
-import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../installation.ts';
+import { LAST_BACKUP, LAST_PROVEN } from '../../backup/manifest.ts';
+import { DOCTOR_KEY } from '../../config/sign-in.ts';
+import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../../installation.ts';
 import {
   configDir,
   DEFAULT_PORTS,
   EVENTS,
-  isNats,
   isService,
   type Part,
   partOf,
   STATE_ROOT,
   type Workload,
-} from '../parts.ts';
+} from '../../parts.ts';
+import { probesOf } from './lifecycle.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -141,18 +141,6 @@ exec sh -e ${dir}/start`;
       ...inMemory.map((name) => ({ name, emptyDir: { medium: 'Memory' } })),
       ...tokens.map(({ volume }) => volume),
     ],
-  };
-}
-
-function probesOf(part: Part) {
-  const port = DEFAULT_PORTS[part];
-  const get = (path: string, at: number = port) => ({ httpGet: { path, port: at }, timeoutSeconds: 5 });
-  const alive = isService(part) ? get('/healthz') : { tcpSocket: { port } };
-  const serverReady = isNats(part) ? get('/healthz', DEFAULT_PORTS[`${part}Monitor`]) : alive;
-  return {
-    startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
-    livenessProbe: { ...alive, failureThreshold: 6 },
-    readinessProbe: isService(part) ? get('/readyz') : serverReady,
   };
 }
 

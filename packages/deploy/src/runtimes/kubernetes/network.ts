@@ -1,0 +1,47 @@
+import { type Installation, workloadsOf } from '../../installation.ts';
+import { DEFAULT_PORTS, isNats, type Part, partOf, SERVICES, type Workload } from '../../parts.ts';
+import { type Manifest, manifest } from './manifest.ts';
+import { NAME_LABEL, selectorOf } from './pods.ts';
+
+/** The pods that connect to each server. */
+const CLIENTS: Partial<Record<Part, readonly string[]>> = {
+  nats: [...SERVICES, 'tls-rotator'],
+  exchange: ['pillar-api'],
+  mongodb: ['mongodb', 'pillar-api', 'pillar-merger'],
+  redis: ['redis', 'sentinel', 'pillar-merger'],
+  sentinel: ['sentinel', 'pillar-merger'],
+};
+
+function ingestPorts({ description: { settings } }: Installation, part: Part): number[] {
+  const port = part === 'audit-sink' ? { ...settings.all, ...settings[part] }.INGEST_PORT : undefined;
+  return port ? [Number(port)] : [];
+}
+
+/** Ports need names if a Service has more than one. */
+export function servicePorts(site: Installation, part: Part): object[] {
+  const ingest = ingestPorts(site, part).map((port) => ({ name: 'ingest', port }));
+  return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
+}
+
+/** Ingress controllers, Prometheus and Salt masters come from namespaces with the label `colonnade/client=true`. */
+export function networkPolicy(site: Installation, name: Workload): Manifest {
+  const part = partOf(name);
+  const values = ['operator', ...workloadsOf(site, CLIENTS[part] ?? [])];
+  const inside = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
+  const outside = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
+  const clients = {
+    from: part === 'nats' || part === 'mongodb' ? [inside] : [inside, outside],
+    ports: [{ port: DEFAULT_PORTS[part] }],
+  };
+  const routes = isNats(part) && {
+    from: [{ podSelector: selectorOf(part) }],
+    ports: [{ port: DEFAULT_PORTS[`${part}Routes`] }],
+  };
+  // A kube-apiserver is not in any namespace, so the port is open to all. Callers authenticate to audit-sink with a
+  // certificate or token.
+  const ingest = ingestPorts(site, part).map((port) => ({ ports: [{ port }] }));
+  const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
+  return manifest('networking.k8s.io/v1', 'NetworkPolicy', name, {
+    spec: { podSelector: selectorOf(name), policyTypes: ['Ingress'], ingress },
+  });
+}

@@ -1,0 +1,97 @@
+import { natsSpaceMib } from '../../config/nats.ts';
+import { hostsOf, type Installation, type Instance, isStateless, minimumOf } from '../../installation.ts';
+import { DEFAULT_PORTS, isService, type Part, partOf, type Workload } from '../../parts.ts';
+import { digest, type Files } from '../../text.ts';
+import { type Manifest, manifest } from './manifest.ts';
+import { networkPolicy, servicePorts } from './network.ts';
+import { hasOwnAccount, partPod, selectorOf } from './pods.ts';
+
+/** The Deployment or StatefulSet of a part, as `KIND/NAME`. */
+export const workloadOf = (name: Workload): string =>
+  `${isStateless(partOf(name)) ? 'deployments' : 'statefulsets'}/${name}`;
+
+/** A pod's volume claim, under the name that its StatefulSet expects. */
+export const claimOf = (site: Installation, { part, host }: Instance): Manifest =>
+  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(site, part) });
+
+export function workloadManifests(site: Installation, name: Workload, files: Files): Manifest[] {
+  const part = partOf(name);
+  const selector = selectorOf(name);
+  const scrape = hasOpenMetrics(site, part) && {
+    'prometheus.io/scrape': 'true',
+    'prometheus.io/port': String(DEFAULT_PORTS[part]),
+  };
+  const metadata = {
+    labels: selector.matchLabels,
+    annotations: { 'colonnade/files': digest(files), ...scrape },
+  };
+  const workload = { selector, minReadySeconds: 10, template: { metadata, spec: partPod(site, name) } };
+  const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
+  return [
+    ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),
+    manifest('v1', 'Service', name, {
+      spec: { ...headless, selector: selector.matchLabels, ports: servicePorts(site, part) },
+    }),
+    ...(isStateless(part)
+      ? [manifest('apps/v1', 'Deployment', name, { spec: workload }), autoscaler(site, name)]
+      : [statefulSet(site, part, workload)]),
+    manifest('policy/v1', 'PodDisruptionBudget', name, { spec: { maxUnavailable: 1, selector } }),
+    networkPolicy(site, name),
+  ];
+}
+
+/**
+ * Whether a part's metrics can be read without a token. Annotation-based scraping sends none, but pillar-api requires
+ * one by default.
+ */
+function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
+  if (part !== 'pillar-api') return isService(part);
+  return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
+}
+
+/**
+ * A StatefulSet's claim size is immutable, so Kubernetes rejects a change that would make the streams outgrow the
+ * volume.
+ */
+function claimSpec(site: Installation, part: Part): object {
+  const gib =
+    part === 'nats'
+      ? (site.description.streams.volume_gib ?? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024)))
+      : 20;
+  const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : `${gib}Gi`;
+  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+}
+
+function statefulSet(site: Installation, part: Part, workload: object): Manifest {
+  return manifest('apps/v1', 'StatefulSet', part, {
+    spec: {
+      serviceName: part,
+      replicas: hostsOf(site, part).length,
+      podManagementPolicy: 'Parallel',
+      ...workload,
+      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claimSpec(site, part) }],
+    },
+  });
+}
+
+function autoscaler(site: Installation, name: Workload): Manifest {
+  const cpu = {
+    type: 'Resource',
+    resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 100 } },
+  };
+  const lag = {
+    type: 'Pods',
+    pods: {
+      metric: { name: 'colonnade_merger_backlog_seconds' },
+      target: { type: 'AverageValue', averageValue: '200m' },
+    },
+  };
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name };
+  // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
+  // missing.
+  const metrics = name === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
+  const minReplicas = minimumOf(site, name);
+  return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', name, {
+    spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },
+  });
+}
