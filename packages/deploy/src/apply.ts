@@ -13,8 +13,7 @@ import {
   instancesOf,
   isSameInstance,
   nameOf,
-  reachable,
-} from './installation.ts';
+  reachable, usesSqlite } from './installation.ts';
 import { tryNewIssuers } from './issuers.ts';
 import { asDoctor } from './key-sign-ins.ts';
 import { writeOperatorFiles } from './operator-files.ts';
@@ -151,7 +150,7 @@ export async function provision(site: Installation, mayRemove = false): Promise<
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
-  if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
+  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }
 
 /** The first half of `apply`: starts the servers and creates their users, but not the streams. */
@@ -165,7 +164,7 @@ export async function startServers(
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
     await admitSpare(site, rollout.installed);
   });
-  if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
+  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
   await retry(site, 'the Sentinels', () => provisionSentinels(site));
 }

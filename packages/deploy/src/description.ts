@@ -136,8 +136,8 @@ const zDescription = zFields
     `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE} is reserved`,
   )
   .refine(
-    (d) => d.mongodb === undefined || (d.hosts?.length ?? 0) > 1,
-    '"mongodb" needs at least three "hosts": a single host uses SQLite, and Kubernetes runs its own MongoDB',
+    (d) => d.mongodb === undefined || d.hosts?.length !== 1,
+    '"mongodb" needs at least three "hosts": a single host uses SQLite',
   )
   .refine(
     (d) => d.open_files === undefined || (d.hosts && d.image),
@@ -160,9 +160,9 @@ const zDescription = zFields
     (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
     'ports: only "api" can be below 1024, and not with "image"',
   )
-  .superRefine(({ instances = {}, hosts, ports }, context) => {
+  .superRefine(({ instances = {}, hosts, ports, size }, context) => {
     for (const service of PLACED) {
-      const message = findPlacementError(service, instances, hosts, portsOf(ports));
+      const message = findPlacementError(service, instances, hosts, portsOf(ports), size === 'small');
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })

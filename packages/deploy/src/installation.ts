@@ -47,7 +47,7 @@ export type Installation = Caller & {
   facts: Map<string, HostFacts>;
   /** The unreachable hosts that this command skips, each with ssh's error. Filled by `noteMissingHosts`. */
   missing: Map<string, string>;
-  /** Whether there are three of each server. If not, the store is SQLite. */
+  /** Whether there are three of each server. A single host and the small size in Kubernetes have one. */
   isCluster: boolean;
   /** The API's public address. */
   url: string;
@@ -114,10 +114,13 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     ports,
     facts: new Map(),
     missing: new Map(),
-    isCluster: hosts.length !== 1,
+    isCluster: hosts.length !== 1 && description.size !== 'small',
     url: url.replace(/\/+$/u, ''),
   };
 }
+
+/** Pods cannot share a SQLite file, so Kubernetes uses MongoDB at every size. */
+export const usesSqlite = ({ hosts }: Installation): boolean => hosts.length === 1;
 
 export const isRetiring = ({ description }: Installation): boolean =>
   description.sign_in?.retire_bootstrap_token === true;
@@ -131,15 +134,17 @@ const DEFAULT_COUNTS: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-r
 function placementOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
   if (part === 'exchange' && !description.exchange) return [];
   if (part === 'mongodb' && description.mongodb !== undefined) return [];
+  if (part === 'sentinel' && !isCluster) return [];
   const given = isService(part) ? description.instances?.[part] : undefined;
-  const length = typeof given === 'number' ? given : (DEFAULT_COUNTS[part] ?? 3);
+  const usual = isCluster ? (DEFAULT_COUNTS[part] ?? 3) : 1;
+  const length = typeof given === 'number' ? given : usual;
   if (description.kubernetes !== undefined) {
     if (part === 'proxy') return [];
     const service = `${part}.${description.kubernetes}.svc`;
     return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
   }
   if (given !== undefined) return spread(given, hosts);
-  if (!isCluster) return part === 'mongodb' || part === 'sentinel' ? [] : hosts;
+  if (!isCluster) return part === 'mongodb' ? [] : hosts;
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
 
@@ -157,7 +162,7 @@ export function minimumOf(site: Installation, workload: Workload): number {
   const { instances = {} } = site.description;
   if (workload === EVENTS) return Number(instances.events);
   return isStateless(workload)
-    ? Number((isService(workload) && instances[workload]) || 2)
+    ? Number((isService(workload) && instances[workload]) || (site.isCluster ? 2 : 1))
     : hostsOf(site, workload).length;
 }
 
@@ -208,8 +213,8 @@ export const partsOn = (site: Installation, host: string): Part[] =>
  * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers
  * write to the database's folder.
  */
-export const accountOf = ({ isCluster }: Installation, part: Part): Part =>
-  part === 'pillar-merger' && !isCluster ? 'pillar-api' : part;
+export const accountOf = (site: Installation, part: Part): Part =>
+  part === 'pillar-merger' && usesSqlite(site) ? 'pillar-api' : part;
 
 /** The only folder that a part can write to. */
 export const stateDir = (site: Installation, part: Part): string => `${STATE_ROOT}/${accountOf(site, part)}`;

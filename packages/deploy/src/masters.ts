@@ -163,7 +163,7 @@ function saltConfig(site: Installation, master: string, bridgeKey: string | unde
     master,
     ...(site.isCluster
       ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
-      : { host: site.hosts[0], port: site.ports.redis }),
+      : { host: hostsOf(site, 'redis')[0], port: site.ports.redis }),
     username: `master-${master}`,
     password_file: `${ON_MASTER}/redis-password`,
     token_file: `${ON_MASTER}/token`,

@@ -44,12 +44,14 @@ export function findPlacementError(
   instances: Instances,
   hosts: readonly string[] | undefined,
   ports: Ports,
+  isSmall: boolean,
 ): string | undefined {
   const placement = instances[service];
   if (placement === undefined) return undefined;
   if (hosts === undefined && typeof placement !== 'number')
     return 'must be a count in a Kubernetes installation. To choose nodes, use an overlay (docs/operate/scaling.md)';
   const count = countOf(placement);
+  if (service === 'audit-sink' && isSmall) return count === 1 ? undefined : 'the small size has exactly one';
   if (service === 'audit-sink' && hosts?.length !== 1 && count !== 2)
     return 'a cluster needs exactly two, one for the audit log and one for its copy';
   if (hosts === undefined) return undefined;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { quantity } from '@colonnade/contracts';
 import { type CopyReport, copyStore, type EstatePlace, openSqliteSource } from '@colonnade/estate-store';
 import { downloadFrom, runOn } from '../hosts/shell.ts';
-import { type Installation, stateDir } from '../installation.ts';
+import { type Installation, stateDir, usesSqlite } from '../installation.ts';
 import { scratch } from '../scratch.ts';
 import { mongodbEstate } from '../servers/mongodb.ts';
 import { damage } from './damage.ts';
@@ -23,9 +23,9 @@ const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<strin
  * Copies the estate from either kind of store into a SQLite file, and verifies the copy. pillar-api must be stopped.
  */
 export async function saveEstate(site: Installation, dir: string): Promise<void> {
-  const report = await (site.isCluster
-    ? copyStore(mongodbEstate(site), sqlite(dir))
-    : copyFromHost(site, dir));
+  const report = await (usesSqlite(site)
+    ? copyFromHost(site, dir)
+    : copyStore(mongodbEstate(site), sqlite(dir)));
   await writeFile(path.join(dir, ROWS), JSON.stringify(rowsOf(report)), { mode: 0o600 });
 }
 
@@ -45,7 +45,7 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
 
 /** Copies the estate of a backup into the empty store. */
 export async function loadEstate(site: Installation, dir: string): Promise<void> {
-  if (!site.isCluster) {
+  if (usesSqlite(site)) {
     const state = stateDir(site, 'pillar-api');
     const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE}`;
     return void (await runOn(site, String(site.hosts[0]), script, createReadStream(sqlite(dir).path)));

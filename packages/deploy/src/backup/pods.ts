@@ -3,6 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { type Program, readOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
+import { type PodSpec, podTemplate } from '../runtimes/kubernetes/pod-settings.ts';
 import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/kubernetes/pods.ts';
 import { messageOf } from '../text.ts';
 import { SILENCE_S } from './manifest.ts';
@@ -45,12 +46,12 @@ export const livePodsOf = (part: string): string[] => [
  * Creates a pod and waits until it is running.
  * @throws ColonnadeError `unavailable`, including when another backup owns that pod
  */
-export async function startPod(site: Installation, name: string, spec: object): Promise<Pod> {
+export async function startPod(site: Installation, name: string, spec: PodSpec): Promise<Pod> {
   // Remove pods left behind by a run that crashed.
   const ended = '--field-selector=status.phase!=Pending,status.phase!=Running';
   await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, ended]);
   const metadata = { name, labels: { ...selectorOf('operator').matchLabels, [LABEL]: 'true' } };
-  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec });
+  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', ...podTemplate(site, metadata, spec) });
   await kubectl(site, ['create', '--filename=-'], manifest).catch((thrown) => {
     if (!messageOf(thrown).includes('AlreadyExists')) throw thrown;
     throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);

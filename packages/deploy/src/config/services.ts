@@ -8,8 +8,7 @@ import {
   type Installation,
   isRetiring,
   separatesEvents,
-  stateDir,
-} from '../installation.ts';
+  stateDir, usesSqlite } from '../installation.ts';
 import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
 import { type Files, quote } from '../text.ts';
@@ -151,7 +150,7 @@ function exchangeSettings(site: Installation): Settings {
 }
 
 function storeSettings(site: Installation, service: Service): Settings {
-  if (!site.isCluster) return { STORE_URL: `sqlite://${stateDir(site, service)}/estate.db` };
+  if (usesSqlite(site)) return { STORE_URL: `sqlite://${stateDir(site, service)}/estate.db` };
   if (site.description.mongodb !== undefined) {
     return {
       STORE_URL: site.description.mongodb,

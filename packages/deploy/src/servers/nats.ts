@@ -1,4 +1,4 @@
-import { connectBus, connectInspector, exchangeUser, judgeVersion, withIdentityCheck } from '@colonnade/bus';
+import { connectBus, connectInspector, exchangeUser, INBOX_PREFIX, judgeVersion, withIdentityCheck } from '@colonnade/bus';
 import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
@@ -67,8 +67,8 @@ function listStreams({ timeoutMs: timeout = 5000 }: Installation) {
 }
 
 /** The hosts that have a current copy of a stream. */
-export function copiesOf(site: Installation, { cluster }: StreamInfo): readonly string[] {
-  if (!site.isCluster) return site.hosts;
+export function copiesOf(site: Installation, { cluster, config }: StreamInfo): readonly string[] {
+  if (!site.isCluster) return hostsOf(site, config.name.startsWith(INBOX_PREFIX) ? 'exchange' : 'nats');
   const followers = (cluster?.replicas ?? []).filter(({ current, offline }) => current && !offline);
   return cluster?.leader ? [cluster.leader, ...followers.map(({ name }) => name)] : [];
 }

@@ -14,6 +14,7 @@ import {
   type Workload,
 } from '../../parts.ts';
 import { probesOf } from './lifecycle.ts';
+import { requestsOf } from './resources.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -80,12 +81,6 @@ const QUICK_LOOKUPS = [
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '1' },
 ];
-const MEMORY: Partial<Record<Part, string>> = {
-  mongodb: '1Gi',
-  nats: '512Mi',
-  'pillar-merger': '512Mi',
-  sentinel: '32Mi',
-};
 
 /** Selects the pods of a part or a job. */
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
@@ -114,7 +109,7 @@ exec sh -e ${dir}/start`;
     ...probesOf(part),
     // Give proxies time to notice that the pod is terminating.
     ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
-    resources: { requests: { cpu: isStateless(part) ? '500m' : '100m', memory: MEMORY[part] ?? '256Mi' } },
+    resources: { requests: requestsOf(site, part) },
     securityContext,
     volumeMounts: [
       { name: 'secret', mountPath: '/secret', readOnly: true },
@@ -201,7 +196,7 @@ function toolPod(
     image: site.description.image,
     command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
-    resources: { requests: { cpu: '100m', memory: '256Mi' } },
+    resources: { requests: requestsOf(site, 'tool') },
     securityContext,
     volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
   };

@@ -1,10 +1,11 @@
-import { natsSpaceMib } from '../../config/nats.ts';
 import { hostsOf, type Installation, type Instance, isStateless, minimumOf } from '../../installation.ts';
 import { DEFAULT_PORTS, isService, type Part, partOf, type Workload } from '../../parts.ts';
 import { digest, type Files } from '../../text.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { networkPolicy, servicePorts } from './network.ts';
+import { podTemplate } from './pod-settings.ts';
 import { hasOwnAccount, partPod, selectorOf } from './pods.ts';
+import { volumeGibOf } from './resources.ts';
 
 /** The Deployment or StatefulSet of a part, as `KIND/NAME`. */
 export const workloadOf = (name: Workload): string =>
@@ -25,7 +26,7 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
     labels: selector.matchLabels,
     annotations: { 'colonnade/files': digest(files), ...scrape },
   };
-  const workload = { selector, minReadySeconds: 10, template: { metadata, spec: partPod(site, name) } };
+  const workload = { selector, minReadySeconds: 10, template: podTemplate(site, metadata, partPod(site, name)) };
   const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
   return [
     ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),
@@ -49,17 +50,13 @@ function hasOpenMetrics({ description: { settings } }: Installation, part: Part)
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
 
-/**
- * A StatefulSet's claim size is immutable, so Kubernetes rejects a change that would make the streams outgrow the
- * volume.
- */
 function claimSpec(site: Installation, part: Part): object {
-  const gib =
-    part === 'nats'
-      ? (site.description.streams.volume_gib ?? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024)))
-      : 20;
-  const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : `${gib}Gi`;
-  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+  const storageClassName = site.description.pods?.storage_class;
+  return {
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: `${volumeGibOf(site, part)}Gi` } },
+    ...(storageClassName && { storageClassName }),
+  };
 }
 
 function statefulSet(site: Installation, part: Part, workload: object): Manifest {
