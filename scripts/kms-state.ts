@@ -3,6 +3,7 @@ import path from 'node:path';
 import { connectService } from '../packages/bus/src/index.ts';
 import type { ReplicaOptions } from '../packages/keyring/src/index.ts';
 import { moveToFolder, moveToStream } from '../packages/keyring/src/index.ts';
+import { retryStart, waitsForSetup } from '../packages/service-kit/src/retry-start.ts';
 import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
 import { loadRootKeys } from '../services/crypto-kms/src/keyring/configured-keys.ts';
 import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
@@ -50,8 +51,12 @@ async function run(command: Command): Promise<void> {
   const say = (fields: object, message: string) =>
     void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
   const roots = await loadRootKeys(config);
-  await using bus = await connectService('crypto-kms', config, { info: say, warn: say, error: say });
-  process.stdout.write(`${await command(replicaOptionsOf(config, roots, bus))}\n`);
+  const logger = { info: say, warn: say, error: say };
+  const attempt = async (): Promise<void> => {
+    await using bus = await connectService('crypto-kms', config, logger);
+    process.stdout.write(`${await command(replicaOptionsOf(config, roots, bus))}\n`);
+  };
+  await (waitsForSetup(process.env) ? retryStart(attempt, new Promise(() => {}), logger) : attempt());
 }
 
 const command = findCommand(process.argv.slice(2));

@@ -44,6 +44,8 @@ export const ERROR_REASONS = {
   event_stream_full: {},
   /** The NATS server that delivers events to other services is not responding. */
   exchange_down: {},
+  /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
+  not_set_up: {},
 } as const;
 
 export type ErrorReason = keyof typeof ERROR_REASONS;

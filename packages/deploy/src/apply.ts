@@ -13,7 +13,9 @@ import {
   instancesOf,
   isSameInstance,
   nameOf,
-  reachable, usesSqlite } from './installation.ts';
+  reachable,
+  usesSqlite,
+} from './installation.ts';
 import { tryNewIssuers } from './issuers.ts';
 import { asDoctor } from './key-sign-ins.ts';
 import { writeOperatorFiles } from './operator-files.ts';
@@ -28,6 +30,7 @@ import { hasRootKey } from './root-key/keys.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
+import { checkOutsideUsers } from './servers/outside-mongodb.ts';
 import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 
@@ -149,6 +152,8 @@ export async function provision(site: Installation, mayRemove = false): Promise<
  * @throws ColonnadeError `unavailable`
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
+  // On hosts, this check is part of the preparation.
+  if (site.description.kubernetes) await retry(site, 'MongoDB', () => checkOutsideUsers(site));
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
   if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }

@@ -168,7 +168,8 @@ const zDescription = zFields
   })
   .superRefine((d, context) => {
     for (const key of Object.keys(KUBERNETES_KEYS))
-      if (d.hosts && key in d) context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
+      if (d.hosts && key in d)
+        context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
   })
   .refine((d) => !d.outside?.exchange || d.exchange, 'outside: "exchange" needs "exchange: true"')
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');

@@ -5,7 +5,9 @@ import { z } from 'zod';
 
 const NODE_PORTS = { first: 30_000, last: 32_767 };
 
-const zName = z.string().regex(/^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/u, 'must be a Kubernetes name, in lowercase');
+const zName = z
+  .string()
+  .regex(/^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/u, 'must be a Kubernetes name, in lowercase');
 const zNames = z.array(zName, 'must be a list of names, such as [one, two]');
 const zStrings = z.record(z.string(), z.string());
 const zRanges = z.array(
@@ -44,7 +46,9 @@ const zToleration = z.strictObject({
 
 const zPods = z.strictObject({
   node_selector: zStrings.optional(),
-  tolerations: z.array(zToleration, 'must be a list, such as [{key: dedicated, operator: Exists}]').optional(),
+  tolerations: z
+    .array(zToleration, 'must be a list, such as [{key: dedicated, operator: Exists}]')
+    .optional(),
   pull_secrets: zNames.optional(),
   priority_class: zName.optional(),
   storage_class: zName.optional(),

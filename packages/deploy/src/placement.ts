@@ -49,7 +49,7 @@ export function findPlacementError(
   const placement = instances[service];
   if (placement === undefined) return undefined;
   if (hosts === undefined && typeof placement !== 'number')
-    return 'must be a count in a Kubernetes installation. To choose nodes, use an overlay (docs/operate/scaling.md)';
+    return 'must be a count in a Kubernetes installation. To choose nodes, use "pods: {node_selector: …}"';
   const count = countOf(placement);
   if (service === 'audit-sink' && isSmall) return count === 1 ? undefined : 'the small size has exactly one';
   if (service === 'audit-sink' && hosts?.length !== 1 && count !== 2)

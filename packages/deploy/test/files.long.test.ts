@@ -336,7 +336,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   const fileOf = (name: string, file: string) =>
     String(Buffer.from(secrets.find(({ metadata }) => metadata.name === name).data[file], 'base64'));
   assert.match(fileOf('crypto-kms', '3.start'), /^exec node/mu);
-  assert.match(fileOf('hook-runner', '1.start'), /HOOKS_FAILOVER='standby'/u);
+  assert.match(fileOf('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
     (await siteOf(t, fileOf('operator', 'colonnade.yaml'))).description.instances,
     parse(instances).instances,

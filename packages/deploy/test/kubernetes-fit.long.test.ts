@@ -35,19 +35,25 @@ async function openFolder(t: TestContext) {
     const all = parseAllDocuments(texts.join('---\n')).map((one) => one.toJS());
     return {
       all,
-      find: (kind: string, name: string) => all.find((one) => one.kind === kind && one.metadata.name === name),
+      find: (kind: string, name: string) =>
+        all.find((one) => one.kind === kind && one.metadata.name === name),
       templates: all.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []),
     };
   };
   /** Runs a pod's start script with programs that print their arguments and variables. */
   const start = (keys: object, part: Part, pod: number, variables: object = {}) => {
     const site = open(keys);
-    for (const name of ['node', 'mongod']) writePrivate(at(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
+    for (const name of ['node', 'mongod'])
+      writePrivate(at(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
     const script = String(filesOf(site, { part, host: String(hostsOf(site, part)[0]) }).start);
     const env = { PATH: `${at('bin')}:${process.env.PATH}`, POD_NAME: `${part}-${pod}`, ...variables };
     const cwd = new URL('../../..', import.meta.url);
     writePrivate(at(`${part}/.keep`), '');
-    return spawnSync('sh', ['-ec', script.replaceAll(STATE_ROOT, dir.path)], { cwd, env, encoding: 'utf8' });
+    return spawnSync(
+      'sh',
+      ['-ec', script.replaceAll(STATE_ROOT, dir.path).replace('/sys/fs/cgroup', dir.path)],
+      { cwd, env, encoding: 'utf8' },
+    );
   };
   return { at, open, render, start };
 }
@@ -87,7 +93,13 @@ test("uses the operator's MongoDB, but never invents its passwords", async (t) =
 test('pod settings reach every pod and volume, and pods can read them back', async (t) => {
   const { render, open } = await openFolder(t);
   const tolerations = [{ key: 'a', effect: 'NoExecute', tolerationSeconds: 5 }];
-  const pods = { tolerations, pull_secrets: ['r'], user: 'auto', limits: { memory: '2Gi' }, storage_class: 's' };
+  const pods = {
+    tolerations,
+    pull_secrets: ['r'],
+    user: 'auto',
+    limits: { memory: '2Gi' },
+    storage_class: 's',
+  };
   const keys = { ...SMALL, ...EVERYTHING, pods };
   const { all, templates } = render(keys);
   for (const { spec } of templates) {
@@ -151,6 +163,8 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
   const cacheFor = (MEMORY_REQUEST_MIB: string) =>
     /CacheSizeGB (\S+)/u.exec(start(SMALL, 'mongodb', 0, { MEMORY_REQUEST_MIB }).stdout)?.[1];
   assert.deepEqual(['16', '1024', '8300'].map(cacheFor), ['0.25', '0.50', '4.05']);
+  writePrivate(at('memory.max'), '4294967296');
+  assert.equal(cacheFor('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
   const warns = (kernel: string) => {
     writePrivate(at('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');

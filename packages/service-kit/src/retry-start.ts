@@ -1,10 +1,15 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { retry } from './retry.ts';
-import type { Logger } from './telemetry.ts';
 
 /** Long enough that a supervisor won't mistake the resulting restarts for a crash loop. */
 const RETRY_FOR_MS = 120_000;
 const BACKOFF = { firstMs: 250, maxMs: 5000 };
+
+/**
+ * Kubernetes starts the services together with their servers, so the pods that `deploy` writes set this variable. They
+ * wait until the servers are provisioned, for as long as their startup probes allow.
+ */
+export const waitsForSetup = (env: NodeJS.ProcessEnv): boolean => env.COLONNADE_WAIT_FOR_SETUP === 'true';
 
 /**
  * Keeps trying to start a service for two minutes while NATS or its store is unavailable. Logs each reason once.
@@ -14,7 +19,8 @@ const BACKOFF = { firstMs: 250, maxMs: 5000 };
 export async function retryStart<T>(
   start: () => Promise<T>,
   stop: Promise<string>,
-  logger: Logger,
+  logger: { warn(fields: object, message: string): void },
+  env: NodeJS.ProcessEnv = process.env,
 ): Promise<T | undefined> {
   const stopping = new AbortController();
   const { signal } = stopping;
@@ -24,9 +30,12 @@ export async function retryStart<T>(
     if (message !== told) logger.warn({ reason: message }, 'waiting to start');
     told = message;
   };
-  const isTransient = (thrown: unknown): boolean => thrown instanceof ColonnadeError && thrown.retryable;
+  const isPatient = waitsForSetup(env);
+  const limitMs = isPatient ? Number.POSITIVE_INFINITY : RETRY_FOR_MS;
+  const isTransient = (thrown: unknown): boolean =>
+    thrown instanceof ColonnadeError && (thrown.retryable || (isPatient && thrown.reason === 'not_set_up'));
   try {
-    return await retry({ limitMs: RETRY_FOR_MS, pause: BACKOFF, signal, isTransient, onFailure }, start);
+    return await retry({ limitMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
   } catch (thrown) {
     if (signal.aborted && (thrown as Error).name === 'AbortError') return undefined;
     throw thrown;

@@ -11,7 +11,7 @@ import { readMetrics } from '../servers/http.ts';
 import { listAllStreams, listRunningServices, noteBackup } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 import { saveEstate } from './estate.ts';
-import { describeGaps, foldersToSave } from './folders.ts';
+import { describeGaps, foldersToSave, LEADS } from './folders.ts';
 import { reachCluster } from './kubernetes.ts';
 import { FOLDERS, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
 import { saveRootKeys } from './root-keys.ts';
@@ -47,7 +47,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
 async function save(site: Installation, source: Source, dir: string): Promise<string> {
   // Check first, so that nothing is paused for a backup that cannot succeed.
   await source.check();
-  const folders = foldersToSave(site, await source.findLeader?.());
+  const folders = foldersToSave(site, await source.findLeader());
   if (!folders.some(({ part }) => part === 'audit-sink'))
     throw new ColonnadeError(
       'unavailable',
@@ -72,7 +72,7 @@ async function findLeader(site: Installation): Promise<string | undefined> {
   const runners = reachable(site, instancesOf(site, ['hook-runner']));
   if (runners.length < 2) return undefined;
   const metrics = await Promise.all(runners.map((runner) => readMetrics(site, runner).catch(() => '')));
-  return runners[metrics.findIndex((text) => /^colonnade_hook_runner_leads\S* 1$/mu.test(text))]?.host;
+  return runners[metrics.findIndex((text) => LEADS.test(text))]?.host;
 }
 
 /**

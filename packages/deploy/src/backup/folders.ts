@@ -3,6 +3,8 @@ import { hostsOf, type Installation, type Instance, reachable, stateDir } from '
 import type { Manifest } from './manifest.ts';
 
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
+/** Matches the metrics of the hook-runner that leads. */
+export const LEADS = /^colonnade_hook_runner_leads\S* 1$/mu;
 const FIRST_LOG = 'audit-sink.tar.gz';
 const COPY_LOG = 'audit-sink-copy.tar.gz';
 

@@ -7,6 +7,7 @@ import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
 import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/kubernetes/pods.ts';
 import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
+import { requireEmptyDatabase } from '../servers/outside-mongodb.ts';
 import { probe } from '../servers/probe.ts';
 import { messageOf } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
@@ -53,6 +54,7 @@ async function save(dir: string): Promise<void> {
 async function load(dir: string, verify?: string): Promise<void> {
   const site = open();
   await provisionReplicaSet(site);
+  await requireEmptyDatabase(site);
   for (const one of instancesOf(site, ['nats', 'exchange']))
     await retry(site, one.host, () => probe(site, one));
   await loadEstate(site, dir);

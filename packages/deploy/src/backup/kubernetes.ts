@@ -12,16 +12,21 @@ import { rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { manifestsOf } from '../runtimes/kubernetes/files.ts';
 import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/kubernetes/pods.ts';
+import { recordServers } from '../runtimes/kubernetes/same-servers.ts';
+import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
 import { claimOf, workloadOf } from '../runtimes/kubernetes/workloads.ts';
 import { digest, messageOf } from '../text.ts';
-import { type Folder, foldersToRestore } from './folders.ts';
+import { type Folder, foldersToRestore, LEADS } from './folders.ts';
 import { ESTATE, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
 import { prepareOwnFiles } from './own-files.ts';
-import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
+import { kubectl, livePodsOf, type Pod, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGE = `${SCRATCH_DIR}/backup`;
+/** Prints a page or the error, because a runner that is down must not stop a backup. */
+const PRINT_PAGE =
+  'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function reachCluster(site: Installation): Promise<Source> {
@@ -41,6 +46,7 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
   return {
     check: () => readOutput(pod.start(`node ${IN_POD} check`)),
+    findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stopped = new AsyncDisposableStack();
       for (const part of workloadsOf(site, parts)) {
@@ -69,6 +75,17 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
 }
 
+/** Asks every runner, including those that kubectl has added. */
+async function findLeader(site: Installation, pod: Pod, runners: number): Promise<string | undefined> {
+  if (runners < 2) return undefined;
+  for (let number = 0; number < runners; number += 1) {
+    const host = `hook-runner-${number}.hook-runner.${site.description.kubernetes}.svc`;
+    const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
+    if (LEADS.test(await readOutput(pod.start(`node -e '${PRINT_PAGE}' ${url}`)))) return host;
+  }
+  return undefined;
+}
+
 /**
  * Installs into a namespace that has no volumes yet, using the data of a backup.
  * @throws ColonnadeError `misconfigured`, `unavailable`
@@ -89,7 +106,9 @@ export async function restoreInCluster(
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
   await prepareOwnFiles(site, dir);
-  const groups = manifestsOf(site);
+  recordServers(site);
+  // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
+  const groups = manifestsOf(site).filter(([group]) => group !== TLS_ROTATOR);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   // Hold back the provisioning Job, which would create empty streams.
@@ -108,6 +127,8 @@ export async function restoreInCluster(
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
   await untilReady(site, SERVICES);
   deletePlainKeys(site);
+  if (site.description.tls_rotator)
+    site.say('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
 }
 
 async function loadServers(
@@ -182,8 +203,10 @@ const untilStopped = (site: Installation, part: Workload) =>
 async function untilReady(site: Installation, parts: readonly Part[]): Promise<void> {
   for (const part of workloadsOf(site, parts)) {
     await retry(site, part, async () => {
-      const { status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
-      const [ready, wanted] = [status.readyReplicas ?? 0, hostsOf(site, partOf(part)).length];
+      const { spec, status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
+      const ready = status.readyReplicas ?? 0;
+      // kubectl may have scaled the service below its count in colonnade.yaml.
+      const wanted = Math.min(spec.replicas || 1, hostsOf(site, partOf(part)).length);
       if (ready < wanted)
         throw new Error(`${ready} of ${wanted} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
     });

@@ -6,7 +6,7 @@ export type Source = AsyncDisposable & {
   /** Checks that every stream responds. */
   check(): Promise<unknown>;
   /** The host of the leading hook-runner, if known. */
-  findLeader?(): Promise<string | undefined>;
+  findLeader(): Promise<string | undefined>;
   /** Stops some parts until the result is disposed of, or this process dies. */
   pause(parts: readonly Part[]): Promise<AsyncDisposableStack>;
   /** Writes the estate and the streams into a folder. */

@@ -8,7 +8,9 @@ import {
   type Installation,
   isRetiring,
   separatesEvents,
-  stateDir, usesSqlite } from '../installation.ts';
+  stateDir,
+  usesSqlite,
+} from '../installation.ts';
 import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { pathLineOf } from '../shipped/path-line.ts';
 import { type Files, quote } from '../text.ts';
@@ -16,6 +18,7 @@ import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
 import { OUTSIDE_CA, outsideUserOf } from './outside-mongodb.ts';
 import { HOOKS, ownFiles, ownHooks } from './own-files.ts';
+import { podRoleScript } from './pod-roles.ts';
 import { protectedKeyFiles, rootKeySettings } from './root-key.ts';
 import { signInSettings } from './sign-in.ts';
 
@@ -26,6 +29,9 @@ const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a r
 [ -e "$KMS_STATE_DIR/stream-copy.json" ] || node ${bundleOf('kms-state')} new 2>&1 | grep -v 'Start crypto-kms\\|holds another state' || true
 `;
 
+/** A pod may wait here for the stream, so its log must show each line right away. */
+const FIRST_KEYS_IN_POD = `if [ "$number" = 0 ]; then\n${FIRST_KEYS.replace('grep', 'grep --line-buffered')}fi\n`;
+
 const RESERVED = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
 
 /**
@@ -34,7 +40,8 @@ const RESERVED = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_
  * @throws ColonnadeError `misconfigured`
  */
 export function serviceFiles(site: Installation, service: Service, host: string, instead?: string): Files {
-  const isFirst = hostsOf(site, service)[0] === host;
+  const isPod = site.description.kubernetes !== undefined;
+  const isFirst = isPod || hostsOf(site, service)[0] === host;
   const dir = configDir(service);
   const given = { ...site.description.settings.all, ...site.description.settings[service] };
   const fixed: Settings = {
@@ -44,7 +51,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(site.ports[service] !== DEFAULT_PORTS[service] && {
       [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
     }),
-    ...(site.description.kubernetes === undefined && { HOST_NAME: host }),
+    ...(!isPod && { HOST_NAME: host }),
     ...ownSettings(site, service, isFirst),
     ...signInSettings(site, service),
   };
@@ -77,8 +84,9 @@ export function serviceFiles(site: Installation, service: Service, host: string,
   });
   lines.push(pathLineOf(site, host, 'node'));
   if (instead !== undefined) return { ...files, start: lines.join('') + instead };
+  if (isPod) lines.push(podRoleScript(site, service));
   if (hooks) lines.push(hooks.script);
-  if (service === 'crypto-kms' && isFirst) lines.push(FIRST_KEYS);
+  if (service === 'crypto-kms' && isFirst) lines.push(isPod ? FIRST_KEYS_IN_POD : FIRST_KEYS);
   return { ...files, start: `${lines.join('')}exec node ${bundleOf(service)}\n` };
 }
 

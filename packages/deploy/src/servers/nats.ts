@@ -1,4 +1,11 @@
-import { connectBus, connectInspector, exchangeUser, INBOX_PREFIX, judgeVersion, withIdentityCheck } from '@colonnade/bus';
+import {
+  connectBus,
+  connectInspector,
+  exchangeUser,
+  INBOX_PREFIX,
+  judgeVersion,
+  withIdentityCheck,
+} from '@colonnade/bus';
 import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';

@@ -84,12 +84,27 @@ function inspect(
   });
 }
 
+function askForPassword(site: Installation, account: Account): Problem {
+  const text = `put the password of ${outsideUserOf(account)} in ${site.secrets.path(`mongodb-${account}`)}`;
+  return { text, commands: commandsFor(site, account) };
+}
+
+/**
+ * Checks the passwords' files without contacting MongoDB, which only the pods may be able to reach.
+ * @throws ColonnadeError `misconfigured` with the commands that create the users
+ */
+export function requireOutsidePasswords(site: Installation): void {
+  if (site.description.mongodb === undefined) return;
+  const missing = ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
+  refuseProblems(missing.map((account) => askForPassword(site, account)));
+}
+
 async function findProblems(site: Installation, account: Account, onWarning?: Warn): Promise<Problem[]> {
   const [user, file] = [outsideUserOf(account), `mongodb-${account}`];
   const problem = (text: string, found?: MongoInspection) => [
     { text, commands: commandsFor(site, account, found) },
   ];
-  if (!site.secrets.has(file)) return problem(`put the password of ${user} in ${site.secrets.path(file)}`);
+  if (!site.secrets.has(file)) return [askForPassword(site, account)];
   const found = await inspect(site, account, onWarning);
   if (found === undefined)
     return problem(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
@@ -117,6 +132,10 @@ export async function checkOutsideUsers(site: Installation): Promise<void> {
   const warnings = new Set<string>();
   const problems = await findAllProblems(site, (warning) => warnings.add(warning));
   for (const warning of warnings) site.say(`warning: ${warning}`);
+  refuseProblems(problems);
+}
+
+function refuseProblems(problems: readonly Problem[]): void {
   if (problems.length === 0) return;
   const commands = problems.flatMap((one) => one.commands).join('\n  ');
   throw refuse(
@@ -129,7 +148,10 @@ export async function examineOutsideMongodb(site: Installation): Promise<Finding
   const finding = await runCheck('mongodb', async () => {
     const problems = (await findAllProblems(site)).map(({ text }) => text);
     if (problems.length === 0) return 'all three users can log in and have their privileges';
-    throw new Error(`${problems.join('; ')}: "colonnade deploy apply --dry-run" prints the commands`);
+    const printer = site.description.kubernetes
+      ? 'the log of a new provision pod'
+      : '"colonnade deploy apply --dry-run"';
+    throw new Error(`${problems.join('; ')}: ${printer} prints the commands`);
   });
   return [finding];
 }

@@ -70,5 +70,7 @@ export function snapshotIn(message: BucketEntry | undefined): SealedSnapshot {
   if (message !== undefined)
     return decodeEntry(`the message in ${KMS_STATE_STREAM}`, zSealedSnapshot, message.payload);
   const fix = 'fill it with `node scripts/kms-state.ts to-stream`, or with `new` in a new installation';
-  throw new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} is empty: ${fix}`);
+  throw new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} is empty: ${fix}`, {
+    reason: 'not_set_up',
+  });
 }

@@ -77,6 +77,10 @@ const securityContext = {
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
 };
+const MEMORY_REQUEST = {
+  name: 'MEMORY_REQUEST_MIB',
+  valueFrom: { resourceFieldRef: { resource: 'requests.memory', divisor: '1Mi' } },
+};
 const QUICK_LOOKUPS = [
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '1' },
@@ -104,6 +108,7 @@ exec sh -e ${dir}/start`;
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
       ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
+      ...(part === 'mongodb' ? [MEMORY_REQUEST] : []),
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...probesOf(part),
@@ -111,6 +116,8 @@ exec sh -e ${dir}/start`;
     ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
     resources: { requests: requestsOf(site, part) },
     securityContext,
+    // This shows in `kubectl describe` why an extra pod doesn't run.
+    ...(part === 'audit-sink' && { terminationMessagePolicy: 'FallbackToLogsOnError' }),
     volumeMounts: [
       { name: 'secret', mountPath: '/secret', readOnly: true },
       { name: 'config', mountPath: dir },

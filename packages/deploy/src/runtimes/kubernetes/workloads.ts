@@ -26,17 +26,22 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
     labels: selector.matchLabels,
     annotations: { 'colonnade/files': digest(files), ...scrape },
   };
-  const workload = { selector, minReadySeconds: 10, template: podTemplate(site, metadata, partPod(site, name)) };
+  const workload = {
+    selector,
+    minReadySeconds: 10,
+    template: podTemplate(site, metadata, partPod(site, name)),
+  };
   const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
   return [
     ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),
     manifest('v1', 'Service', name, {
       spec: { ...headless, selector: selector.matchLabels, ports: servicePorts(site, part) },
     }),
-    ...(isStateless(part)
-      ? [manifest('apps/v1', 'Deployment', name, { spec: workload }), autoscaler(site, name)]
-      : [statefulSet(site, part, workload)]),
-    manifest('policy/v1', 'PodDisruptionBudget', name, { spec: { maxUnavailable: 1, selector } }),
+    isStateless(part)
+      ? manifest('apps/v1', 'Deployment', name, { spec: workload })
+      : statefulSet(site, part, workload),
+    ...(isStateless(part) || part === 'crypto-kms' ? [autoscaler(site, name)] : []),
+    manifest('policy/v1', 'PodDisruptionBudget', name, { spec: { ...budgetOf(site, part), selector } }),
     networkPolicy(site, name),
   ];
 }
@@ -48,6 +53,11 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
 function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
   if (part !== 'pillar-api') return isService(part);
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
+}
+
+/** An extra audit-sink never becomes ready, so with `maxUnavailable` it would use up the budget and block drains. */
+function budgetOf(site: Installation, part: Part): object {
+  return part === 'audit-sink' ? { minAvailable: hostsOf(site, part).length - 1 } : { maxUnavailable: 1 };
 }
 
 function claimSpec(site: Installation, part: Part): object {
@@ -72,10 +82,13 @@ function statefulSet(site: Installation, part: Part, workload: object): Manifest
 }
 
 function autoscaler(site: Installation, name: Workload): Manifest {
-  const cpu = {
-    type: 'Resource',
-    resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 100 } },
-  };
+  const kind = isStateless(partOf(name)) ? 'Deployment' : 'StatefulSet';
+  // Both targets are half a core. The pods that request less would otherwise multiply under a light load.
+  const target =
+    kind === 'Deployment' && site.isCluster
+      ? { type: 'Utilization', averageUtilization: 100 }
+      : { type: 'AverageValue', averageValue: '500m' };
+  const cpu = { type: 'Resource', resource: { name: 'cpu', target } };
   const lag = {
     type: 'Pods',
     pods: {
@@ -83,7 +96,7 @@ function autoscaler(site: Installation, name: Workload): Manifest {
       target: { type: 'AverageValue', averageValue: '200m' },
     },
   };
-  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name };
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind, name };
   // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
   // missing.
   const metrics = name === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];

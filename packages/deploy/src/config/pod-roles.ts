@@ -1,0 +1,52 @@
+// All pods of a service share their files, so that kubectl can add more. Each takes its role from its number.
+import { hostsOf, type Installation } from '../installation.ts';
+import type { Service } from '../parts.ts';
+
+const READ_NUMBER = `number=\${POD_NAME##*-}\n`;
+
+const ROLES: Partial<Record<Service, (site: Installation) => string>> = {
+  'audit-sink': chooseLog,
+  'crypto-kms': chooseKeyFolder,
+  'hook-runner': chooseFailover,
+};
+
+/** The lines of `start` that follow the settings in a pod. They set `$number` for a service that has roles. */
+export function podRoleScript(site: Installation, service: Service): string {
+  const role = ROLES[service]?.(site);
+  return `export COLONNADE_WAIT_FOR_SETUP=true\n${role === undefined ? '' : READ_NUMBER + role}`;
+}
+
+function chooseLog(site: Installation): string {
+  const { length } = hostsOf(site, 'audit-sink');
+  const logs = length === 1 ? 'one audit log' : 'two audit logs';
+  return `if [ "$number" -ge ${length} ]; then
+  echo "$POD_NAME does not run, because this installation has ${logs}, and a log has only one writer. Remove it with: kubectl -n ${site.description.kubernetes} scale statefulset/audit-sink --replicas=${length}" >&2
+  exit 78
+fi
+[ "$number" = 0 ] || AUDIT_LOG_COPY=true
+`;
+}
+
+/**
+ * Extra pods keep their copy of the keys in memory, so they leave none behind. Kubernetes could delete their volumes
+ * instead, but then scaling to zero would delete every copy.
+ */
+function chooseKeyFolder({ isCluster }: Installation): string {
+  return `[ "$number" -lt ${isCluster ? 3 : 1} ] || [ -e "$KMS_STATE_DIR/stream-copy.json" ] || KMS_STATE_DIR=/tmp/state\n`;
+}
+
+/**
+ * The first runner shares its policies, because a standby may be added at any time. Generations fail if those don't
+ * fit in the stream, so a runner with that many works alone, unless colonnade.yaml asks for standbys.
+ */
+function chooseFailover(site: Installation): string {
+  const role = 'export HOOKS_FAILOVER=first\n[ "$number" = 0 ] || HOOKS_FAILOVER=standby\n';
+  if (hostsOf(site, 'hook-runner').length > 1) return role;
+  const roomMib = Math.floor(site.description.streams.hook_history_mib / 2);
+  return `${role}policies=$HOOKS_STATE_DIR/share
+if [ "$number" = 0 ] && [ -d "$policies" ] && [ "$(du -sm --apparent-size --exclude=rules.archive "$policies" | cut -f1)" -gt ${roomMib} ]; then
+  echo 'No standby can take over, because the policies may not fit in NATS. To add one, raise streams.hook_history_mib in colonnade.yaml.' >&2
+  unset HOOKS_FAILOVER
+fi
+`;
+}

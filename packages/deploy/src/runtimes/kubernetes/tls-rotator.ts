@@ -1,0 +1,81 @@
+// Adapts the manifests in infra/kubernetes/tls-rotator to an installation.
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { parseAllDocuments } from 'yaml';
+import { authority } from '../../certificates.ts';
+import { natsUrl } from '../../config/nats.ts';
+import type { Installation } from '../../installation.ts';
+import { digest } from '../../text.ts';
+import type { Manifest } from './manifest.ts';
+import { podTemplate } from './pod-settings.ts';
+
+export const TLS_ROTATOR = 'tls-rotator';
+const DEFAULT_SECRET = 'ingress-tls';
+
+type Shipped = Manifest & { metadata: { namespace?: string } };
+type Permission = Shipped & { rules?: { resourceNames?: string[] }[]; subjects?: object[]; roleRef?: object };
+type Container = { name: string; image?: string | undefined; env: { name: string }[] };
+type Deployment = Shipped & {
+  spec: {
+    replicas: number;
+    template: { metadata: { annotations?: object }; spec: { containers: Container[] } };
+  };
+};
+
+/** The group of tls-rotator's objects, if colonnade.yaml asks for it. */
+export function tlsRotatorGroups(site: Installation): [string, Manifest[]][] {
+  if (site.description.tls_rotator === undefined) return [];
+  requirePackage('"tls_rotator" in colonnade.yaml');
+  const all = [
+    ...readShipped<Shipped>('crd'),
+    ...readShipped<Permission>('rbac').map((one) => adaptPermission(site, one)),
+    ...readShipped<Deployment>('deployment').map((one) => adaptDeployment(site, one)),
+  ];
+  for (const { metadata } of all) delete metadata.namespace;
+  return [[TLS_ROTATOR, all]];
+}
+
+function readShipped<T>(name: string): T[] {
+  const file = path.join(PACKAGE_ROOT, 'infra/kubernetes/tls-rotator', `${name}.yaml`);
+  return parseAllDocuments(readFileSync(file, 'utf8'), { merge: true }).map((document) => document.toJS());
+}
+
+function adaptPermission({ description }: Installation, shipped: Permission): Permission {
+  const { kind, metadata, rules, subjects, roleRef } = shipped;
+  const resourceNames = description.tls_rotator?.secret_names ?? [DEFAULT_SECRET];
+  return {
+    ...shipped,
+    rules: rules?.map((rule) =>
+      rule.resourceNames?.includes(DEFAULT_SECRET) ? { ...rule, resourceNames } : rule,
+    ),
+    subjects: subjects?.map((subject) => ({ ...subject, namespace: description.kubernetes })),
+    // Kustomize moves every Role into our namespace, but the Events of an IngressTLS are stored in `default`.
+    ...(metadata.namespace === 'default' && {
+      kind: `Cluster${kind}`,
+      roleRef: roleRef && { ...roleRef, kind: 'ClusterRole' },
+    }),
+  };
+}
+
+function adaptDeployment(site: Installation, shipped: Deployment): Deployment {
+  const { metadata, spec } = shipped.spec.template;
+  const files = digest([site.secrets.nkey(TLS_ROTATOR).publicKey, authority(site.secrets)]);
+  const template = podTemplate(
+    site,
+    { ...metadata, annotations: { ...metadata.annotations, 'colonnade/files': files } },
+    { ...spec, containers: spec.containers.map((one) => adaptContainer(site, one)) },
+  );
+  return { ...shipped, spec: { ...shipped.spec, ...(!site.isCluster && { replicas: 1 }), template } };
+}
+
+function adaptContainer(site: Installation, shipped: Container): Container {
+  const { image, tls_rotator } = site.description;
+  const settings = {
+    NATS_URL: natsUrl(site),
+    ALLOWED_SOURCE_NAMESPACES: tls_rotator?.source_namespaces.join(','),
+    ALLOWED_NODE_ADDRESSES: tls_rotator?.node_addresses?.join(','),
+  };
+  const given = Object.entries(settings).flatMap(([name, value]) => (value ? [{ name, value }] : []));
+  return { ...shipped, image, env: [...shipped.env.filter(({ name }) => !(name in settings)), ...given] };
+}
