@@ -76,8 +76,7 @@ export function toMongoStoreError(thrown: unknown): ColonnadeError {
   const fault = unwrapBulkError(thrown);
   const { code, message } = classify(fault);
   const cause = describe(fault);
-  const lacksUser = fault instanceof MongoServerError && codeOf(fault) === AUTHENTICATION_FAILED;
-  return new ColonnadeError(code, message, lacksUser ? { cause, reason: 'not_set_up' } : { cause });
+  return new ColonnadeError(code, message, isLoginRefused(fault) ? { cause, reason: 'not_set_up' } : { cause });
 }
 
 /** Explains a failed first connection over TLS. MongoDB hangs up on a client without a certificate, and gives no reason. */
