@@ -1,0 +1,153 @@
+// Tests the folder that `deploy files` writes for Kubernetes, and runs the script that starts each pod.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import { parse, parseAllDocuments } from 'yaml';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
+import { shIn } from '../../../test/support/protectors.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { openInstallation } from '../src/installation.ts';
+import { writePrivate } from '../src/secrets.ts';
+import { digest } from '../src/text.ts';
+import { writeFiles } from '../src/write-files.ts';
+
+const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };
+const ROTATE = 'cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key';
+
+type Folder = Awaited<ReturnType<typeof createFolder>>;
+
+async function createFolder(t: TestContext) {
+  const dir = await tempDir('layout');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const at = (name: string) => path.join(dir.path, name);
+  const read = (name: string) => readFileSync(at(name), 'utf8');
+  const objectsIn = (name: string) => parseAllDocuments(read(`out/${name}`)).map((one) => one.toJS());
+  /** @returns the command's messages */
+  const render = (changes: object = {}) => {
+    const told: string[] = [];
+    writePrivate(at('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
+    const caller = { version: '1', signal: t.signal, say: (text: string) => told.push(text), createSecrets: true };
+    writeFiles(openInstallation(at('colonnade.yaml'), caller), at('out'));
+    return told.join('\n');
+  };
+  const secretOf = (part: string) => objectsIn('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
+  const templateOf = (part: string) => objectsIn(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
+  const sh = (script: string) => shIn(dir.path, script);
+  return { at, read, objectsIn, render, secretOf, templateOf, sh, firstTold: render() };
+}
+
+/** Runs a pod's script with its mounts below `home`, and with a program that only says that it has started. */
+function createPod(t: TestContext, home: Folder, part: string) {
+  const mount = (from: Folder) => {
+    const data = { ...from.secretOf(part).data, '0.start': btoa('echo started; exec sleep 600') };
+    for (const [key, text] of Object.entries(data)) writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
+  };
+  const start = async (from: Folder) => {
+    const { metadata, spec } = from.templateOf(part);
+    await home.sh(`mkdir -p pod/etc/colonnade/${part} pod/var/lib/colonnade`);
+    const script = spec.containers[0].command[2]
+      .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.at('pod')}$&`)
+      .replaceAll(/sleep \d/gu, 'sleep 0.1');
+    const env = { PATH: process.env.PATH, POD_NAME: `${part}-0`, FILES_DIGEST: metadata.annotations['colonnade/files'] };
+    // There is no provisioning pod to ask here.
+    const child = spawn('sh', ['-ec', `node() { :; }; ${script}`], { env });
+    t.after(() => child.kill());
+    let log = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => { log += text; });
+    const exited = once(child, 'exit');
+    await waitFor(() => log !== '');
+    return { exited, log: () => log, started: () => waitFor(() => log.includes('started')) };
+  };
+  const restart = (from: Folder) => {
+    mount(from);
+    return start(from);
+  };
+  return { mount, start, restart };
+}
+
+describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git') }, () => {
+  test('announce a new installation, and can neither overwrite nor prune another root key', async (t) => {
+    const { firstTold, render, read, secretOf, objectsIn, sh } = await createFolder(t);
+    assert.match(firstTold, /new installation/u);
+    assert.equal(render(), '');
+    const name = `crypto-kms-${digest(read('secrets/root-key').trim())}`;
+    assert.equal(secretOf('crypto-kms').metadata.name, name);
+    for (const { metadata } of [secretOf(name), ...objectsIn('namespace.yaml')])
+      assert.deepEqual(Object.values(metadata.annotations), ['Prune=false,Delete=false', 'disabled']);
+    await sh(ROTATE);
+    assert.match(render(), new RegExp(`delete secret --ignore-not-found crypto-kms ${name}$`, 'u'));
+    assert.equal(secretOf(name), undefined);
+  });
+
+  test('let git commit a kustomization that shows changed settings, but no secrets', async (t) => {
+    const { render, sh, read, at, objectsIn } = await createFolder(t);
+    const settings = (LOG_LEVEL: string, PIN: string) => ({ all: { LOG_LEVEL, PIN } });
+    render({ settings: settings('info', '90817263'), exchange: true });
+    await sh('git init -q; git add out secrets');
+    assert.equal(await sh('git ls-files | grep -v ^out/gitops/'), 'out/.gitignore');
+    await sh('! git grep -E "90817263|^kind: (Secret|Job)$"');
+    render({ settings: settings('debug', '18273645') });
+    assert.match(await sh('git diff'), /^\+ +LOG_LEVEL: debug\n\+ +PIN: hidden \w+$/mu);
+    assert.equal(existsSync(at('out/gitops/exchange.yaml')), false);
+    const alerts = parse(readFileSync(path.join(PACKAGE_ROOT, 'infra/monitoring/alerts.yaml'), 'utf8'));
+    assert.deepEqual(objectsIn('gitops/monitoring/alerts.yaml')[0].spec, alerts);
+    assert.doesNotMatch(read('out/kustomization.yaml'), /monitoring|operator/u);
+  });
+
+  test('provision again on going back, and keep one Job for the upgrade script', async (t) => {
+    const { render, templateOf, objectsIn } = await createFolder(t);
+    const before = templateOf('provision');
+    render({ instances: { 'pillar-merger': 3 } });
+    assert.notDeepEqual(templateOf('provision'), before);
+    const kinds = objectsIn('operator.yaml').map(({ kind }) => kind);
+    assert.deepEqual(kinds.filter((kind) => /^(?:Job|Deployment)$/u.test(kind)), ['Deployment', 'Job']);
+  });
+
+  for (const isMarked of [true, false]) {
+    test(`keep another installation away from ${isMarked ? 'a volume' : 'a volume of 0.5.0'}`, async (t) => {
+      const [right, wrong] = [await createFolder(t), await createFolder(t)];
+      const pod = createPod(t, right, 'mongodb');
+      if (isMarked) await pod.restart(right);
+      else await right.sh('mkdir -p pod/former pod/var/lib/colonnade/mongodb; cp secrets/ca.crt pod/former');
+      pod.mount(wrong);
+      const waiting = await pod.start(right);
+      assert.match(waiting.log(), /another installation/u);
+      pod.mount(right);
+      await waiting.started();
+    });
+  }
+
+  test('still own a volume after every key has been replaced', async (t) => {
+    const folder = await createFolder(t);
+    const pod = createPod(t, folder, 'mongodb');
+    await pod.restart(folder);
+    await folder.sh(`${ROTATE}; rm old-root-key operator.nk .used`);
+    folder.render();
+    assert.match((await pod.restart(folder)).log(), /^started/u);
+  });
+
+  test('restart a process whose Secret arrives after it has started', async (t) => {
+    const folder = await createFolder(t);
+    const pod = createPod(t, folder, 'pillar-api');
+    pod.mount(folder);
+    folder.render({ settings: { all: { LOG_LEVEL: 'debug' } } });
+    const early = await pod.start(folder);
+    await early.started();
+    pod.mount(folder);
+    assert.match(early.log(), /will restart/u);
+    assert.deepEqual(await early.exited, [null, 'SIGTERM']);
+  });
+
+  test('close the state that fsGroup has opened', async (t) => {
+    const folder = await createFolder(t);
+    const state = 'pod/var/lib/colonnade/crypto-kms';
+    await folder.sh(`mkdir -p ${state}; touch ${state}/key; chmod -R g+rwX ${state}`);
+    await createPod(t, folder, 'crypto-kms').restart(folder);
+    assert.equal(await folder.sh(`find ${state} -perm /077`), '');
+  });
+});
