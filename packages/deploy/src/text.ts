@@ -1,8 +1,16 @@
 import { createHash } from 'node:crypto';
+import path from 'node:path';
 import { stringify } from 'yaml';
 
 /** File contents, keyed by name. */
 export type Files = Readonly<Record<string, string>>;
+
+/** Moves files into a folder. */
+export const below = (dir: string, files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, text]) => [path.join(dir, name), text]));
+
+export const isAtLeast = (version: string, least: string): boolean =>
+  version.localeCompare(least, 'en', { numeric: true }) >= 0;
 
 /** Quotes a string as a single POSIX shell word. */
 export const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;

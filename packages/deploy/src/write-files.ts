@@ -9,14 +9,17 @@ import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
 import { warnOfOldCa } from './master-trust.ts';
 import { missingNamedFiles } from './named-files.ts';
 import { configDir, SERVICES } from './parts.ts';
-import { rootKeyIdOf } from './root-key/keys.ts';
+import { hasRootKey, ROOT_KEYS, rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
-import { kubernetesFiles } from './runtimes/kubernetes/files.ts';
+import { GITOPS, kubernetesFiles } from './runtimes/kubernetes/files.ts';
+import { warnOfFormerKeys } from './runtimes/kubernetes/root-key.ts';
 import { writePrivate } from './secrets.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
-import type { Files } from './text.ts';
+import { below, type Files } from './text.ts';
 
 const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
+/** This file gets committed too, so that a clone without `secrets` is not taken for a new installation. */
+const IGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS} is free of secrets.\n/*\n!/.gitignore\n!/${GITOPS}/\n`;
 
 /**
  * Writes a kustomization, or a folder for each host, without contacting any host.
@@ -26,30 +29,38 @@ const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.
  */
 export function writeFiles(site: Installation, dir: string, renewed: readonly string[] = []): number {
   const mark = path.join(dir, '.gitignore');
-  const isOurs = existsSync(mark) && readFileSync(mark, 'utf8') === IGNORE;
+  const isOurs =
+    existsSync(mark) && [IGNORE, IGNORE_SECRETS].includes(readFileSync(mark, 'utf8').replaceAll('\r', ''));
   if (!isOurs && existsSync(dir) && readdirSync(dir).length > 0) {
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.description;
   requireKeptRootKey(site, isOurs);
   checkRootKeys(site);
+  const isNew = !ROOT_KEYS.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
   rootKeyIdOf(site);
+  if (isNew)
+    site.say(
+      `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
+    );
   const files = withKeptSecrets(site, renewed, () => {
     seedBridgeKey(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
-  writePrivate(mark, IGNORE);
+  writePrivate(mark, kubernetes === undefined ? IGNORE : IGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [
     `*${configDir(service)}`,
     `*/etc/systemd/system/colonnade-${service}*.service`,
   ]);
-  for (const name of globSync(services, { cwd: dir })) rmSync(path.join(dir, name), { recursive: true });
+  for (const name of globSync([...services, `${GITOPS}/*.yaml`], { cwd: dir }))
+    rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
+  if (kubernetes !== undefined && !isNew) warnOfFormerKeys(site);
   warnOfOldCa(site);
   warnOfRejectedCa(site);
   // Only warn, because the operator's own tools may supply the file.
@@ -59,12 +70,9 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
 }
 
 function hostFiles(site: Installation): Files {
-  const below = (dir: string, files: Files) =>
-    Object.entries(files).map(([name, text]) => [path.join(dir, name), text]);
-  return Object.fromEntries(
-    instancesOf(site).flatMap((one) => [
-      ...below(one.host + configDir(one.part), filesOf(site, one)),
-      ...below(one.host, runtimeOf(site, one.host).files(one, '/opt/colonnade')),
-    ]),
-  );
+  const folders = instancesOf(site).flatMap((one) => [
+    below(one.host + configDir(one.part), filesOf(site, one)),
+    below(one.host, runtimeOf(site, one.host).files(one, '/opt/colonnade')),
+  ]);
+  return Object.assign({}, ...folders);
 }

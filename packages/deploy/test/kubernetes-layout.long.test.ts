@@ -31,12 +31,19 @@ async function createFolder(t: TestContext) {
   const render = (changes: object = {}) => {
     const told: string[] = [];
     writePrivate(at('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
-    const caller = { version: '1', signal: t.signal, say: (text: string) => told.push(text), createSecrets: true };
+    const caller = {
+      version: '1',
+      signal: t.signal,
+      say: (text: string) => told.push(text),
+      createSecrets: true,
+    };
     writeFiles(openInstallation(at('colonnade.yaml'), caller), at('out'));
     return told.join('\n');
   };
-  const secretOf = (part: string) => objectsIn('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
-  const templateOf = (part: string) => objectsIn(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
+  const secretOf = (part: string) =>
+    objectsIn('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
+  const templateOf = (part: string) =>
+    objectsIn(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
   const sh = (script: string) => shIn(dir.path, script);
   return { at, read, objectsIn, render, secretOf, templateOf, sh, firstTold: render() };
 }
@@ -45,23 +52,33 @@ async function createFolder(t: TestContext) {
 function createPod(t: TestContext, home: Folder, part: string) {
   const mount = (from: Folder) => {
     const data = { ...from.secretOf(part).data, '0.start': btoa('echo started; exec sleep 600') };
-    for (const [key, text] of Object.entries(data)) writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
+    for (const [key, text] of Object.entries(data))
+      writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
   };
   const start = async (from: Folder) => {
     const { metadata, spec } = from.templateOf(part);
     await home.sh(`mkdir -p pod/etc/colonnade/${part} pod/var/lib/colonnade`);
     const script = spec.containers[0].command[2]
+      // The kubelet does this too.
+      .replaceAll('$$', '$')
       .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.at('pod')}$&`)
       .replaceAll(/sleep \d/gu, 'sleep 0.1');
-    const env = { PATH: process.env.PATH, POD_NAME: `${part}-0`, FILES_DIGEST: metadata.annotations['colonnade/files'] };
+    const env = {
+      PATH: process.env.PATH,
+      POD_NAME: `${part}-0`,
+      FILES_DIGEST: metadata.annotations['colonnade/files'],
+    };
     // There is no provisioning pod to ask here.
     const child = spawn('sh', ['-ec', `node() { :; }; ${script}`], { env });
     t.after(() => child.kill());
     let log = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => { log += text; });
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (text) => {
+        log += text;
+      });
     const exited = once(child, 'exit');
-    await waitFor(() => log !== '');
-    return { exited, log: () => log, started: () => waitFor(() => log.includes('started')) };
+    await waitFor('output', () => log !== '');
+    return { exited, log: () => log, started: () => waitFor('the program', () => log.includes('started')) };
   };
   const restart = (from: Folder) => {
     mount(from);
@@ -105,7 +122,10 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     render({ instances: { 'pillar-merger': 3 } });
     assert.notDeepEqual(templateOf('provision'), before);
     const kinds = objectsIn('operator.yaml').map(({ kind }) => kind);
-    assert.deepEqual(kinds.filter((kind) => /^(?:Job|Deployment)$/u.test(kind)), ['Deployment', 'Job']);
+    assert.deepEqual(
+      kinds.filter((kind) => /^(?:Job|Deployment)$/u.test(kind)),
+      ['Deployment', 'Job'],
+    );
   });
 
   for (const isMarked of [true, false]) {

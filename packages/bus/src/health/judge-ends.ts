@@ -15,7 +15,7 @@ const DAY_MS = 86_400_000;
 const ENDS = {
   ingress_certificate: 'Put a newer certificate into its source Secret.',
   own_certificate:
-    'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued.',
+    'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued. In Kubernetes, run "colonnade deploy files" and apply its output.',
   token:
     '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".',
   master_token:

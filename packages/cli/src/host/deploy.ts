@@ -79,7 +79,7 @@ export const DEPLOY = [
     path: 'deploy files',
     summary: 'write the Kubernetes manifests or each host’s files, without installing anything',
     details:
-      'The files contain secrets, so delete them after use. Keep the "secrets" folder, which you need for a restore.',
+      'The files contain secrets, so delete them after use. For Kubernetes, the subfolder "gitops" has none and can be committed. Without a "secrets" folder, this creates a new installation. Keep that folder, which you need for every change and for a restore.',
     args: { dir: { help: 'a new folder, or one that this command wrote' } },
     options: {
       ...FILE,
@@ -99,7 +99,8 @@ export const DEPLOY = [
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkRetirement(site, options.renew);
-      await report(session, 'Wrote the files for the hosts', {
+      const { kubernetes } = site.description;
+      await report(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
         files: deploy.writeFiles(site, args.dir, options.renew),
       });
@@ -112,8 +113,9 @@ export const DEPLOY = [
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
         );
+      const sensitive = kubernetes ? `"${args.dir}/secrets.yaml"` : `the folder "${args.dir}"`;
       session.out.note(
-        `Delete the folder "${args.dir}" after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
+        `Delete ${sensitive} after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
       );
     },
   }),
@@ -161,7 +163,8 @@ export const DEPLOY = [
   defineCommand({
     path: 'deploy provision',
     summary: 'set up the replica set, its users and the streams on running servers',
-    details: '"deploy apply" and the Kubernetes Job do this automatically, but without --shrink.',
+    details:
+      '"deploy apply" and the provisioning pod in Kubernetes do this automatically, but without --shrink.',
     options: {
       ...FILE,
       shrink: { help: 'allow shrinking streams and removing the audit webhook’s reader' },

@@ -8,7 +8,7 @@ import { type Installation, instancesOf, reachable } from '../installation.ts';
 import { untilReady } from '../roll-out.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
 import { readMetrics } from '../servers/http.ts';
-import { listAllStreams, listRunningServices, noteBackup } from '../servers/nats.ts';
+import { listAllStreams, listRunningProcesses, noteBackup } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { describeGaps, foldersToSave } from './folders.ts';
@@ -81,7 +81,7 @@ async function findLeader(site: Installation): Promise<string | undefined> {
  */
 async function requireAllPaused(site: Installation): Promise<void> {
   if (site.missing.size === 0) return;
-  const running = await listRunningServices(site);
+  const running = (await listRunningProcesses(site)).map(({ name }) => name);
   const awake = PAUSED.filter((part) => running.includes(part));
   if (awake.length === 0) return;
   throw new ColonnadeError(

@@ -1,4 +1,4 @@
-// The program that runs inside the backup and restore pods, started by `kubernetes.ts`.
+// The program that runs inside the pods for backup, restore and provisioning.
 import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { poll } from '@colonnade/service-kit/retry';
@@ -6,6 +6,7 @@ import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
 import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/kubernetes/pods.ts';
+import { keepProvisioned } from '../runtimes/kubernetes/provisioner.ts';
 import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
 import { probe } from '../servers/probe.ts';
 import { messageOf } from '../text.ts';
@@ -66,6 +67,7 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   save,
   note: (moment) => noteBackup(open(), moment),
   load,
+  provision: keepProvisioned,
 };
 
 async function main([step = '', ...args]: string[]): Promise<void> {

@@ -92,7 +92,7 @@ export async function restoreInCluster(
   const groups = manifestsOf(site);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-  // Hold back the provisioning Job, which would create empty streams.
+  // Hold back the provisioning pod, which would create empty streams.
   const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
   site.say('starting the servers');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
@@ -129,13 +129,31 @@ async function loadServers(
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
 export async function requireOwnCluster(site: Installation): Promise<void> {
-  const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
+  const inUse = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
+  const name = await kubectl(site, ['get', workloadOf('crypto-kms'), inUse]);
+  const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
-  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return;
+  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site))
+    return await warnOfUnusedKeys(site, name);
   throw new ColonnadeError(
     'misconfigured',
     `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
   );
+}
+
+async function warnOfUnusedKeys(site: Installation, inUse: string): Promise<void> {
+  try {
+    const names = await kubectl(site, ['get', 'secrets', '--output=name']);
+    const unused =
+      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== inUse) ?? [];
+    if (unused.length > 0)
+      site.say(
+        `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.description.kubernetes} delete secret ${unused.join(' ')}`,
+      );
+  } catch (thrown) {
+    // A backup does not need the right to list Secrets.
+    site.say(`warning: cannot look for unused root keys: ${messageOf(thrown)}`);
+  }
 }
 
 function reachVolume(site: Installation, folder: Folder) {

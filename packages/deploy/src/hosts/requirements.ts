@@ -2,6 +2,7 @@
 import { type HostFacts, type Installation, imageOf, partsOn } from '../installation.ts';
 import { isService, LEAST_CLUSTER_NATS, PROGRAMS } from '../parts.ts';
 import { architectureOf, folderOf, SHIPPED } from '../shipped/pins.ts';
+import { isAtLeast } from '../text.ts';
 import { installCommandsOf } from './install-commands.ts';
 import { adviseOnFirewall, findOccupiedPorts } from './ports.ts';
 import { numberIn, type Survey, surveyHost } from './survey.ts';
@@ -14,9 +15,6 @@ export type HostReport = { faults: string[]; advice: string[]; notes: string[]; 
 
 /** Some distributions' Valkey packages have no `redis-server`. */
 const VALKEY: Requirement = { program: 'valkey-server', least: PROGRAMS.redis.least };
-
-const isAtLeast = (version: string, least: string) =>
-  version.localeCompare(least, 'en', { numeric: true }) >= 0;
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostReport> {

@@ -1,4 +1,11 @@
-import { connectBus, connectInspector, exchangeUser, INBOX_PREFIX, judgeVersion, withIdentityCheck } from '@colonnade/bus';
+import {
+  connectBus,
+  connectInspector,
+  exchangeUser,
+  INBOX_PREFIX,
+  judgeVersion,
+  withIdentityCheck,
+} from '@colonnade/bus';
 import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
@@ -120,9 +127,9 @@ export async function removePeer(
   if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description);
 }
 
-export async function listRunningServices(site: Installation): Promise<string[]> {
+export async function listRunningProcesses(site: Installation): Promise<{ name: string; version: string }[]> {
   await using inspector = await connectInspector(loginOf(site, 'operator'));
-  return (await inspector.services(1000)).map(({ name }) => name);
+  return await inspector.services(1000);
 }
 
 /** @throws Error if this server is too old for a cluster */
@@ -193,9 +200,12 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
   });
   const losses = plan.changes.filter(({ removedBy }) => removedBy).map(({ text }) => text);
   if (losses.length > 0 && !mayRemove) {
+    const commands = site.description.kubernetes
+      ? '"node lib/colonnade.cjs deploy provision --shrink --file /site/colonnade.yaml" in the pod of deployment/provision'
+      : '"colonnade deploy provision --shrink", then "colonnade deploy apply"';
     throw new ColonnadeError(
       'misconfigured',
-      `colonnade.yaml removes something (${losses.join('; ')}). If that is intended, run "colonnade deploy provision --shrink", then "colonnade deploy apply"`,
+      `colonnade.yaml removes something (${losses.join('; ')}). If that is intended, run ${commands}`,
     );
   }
   await plan.apply();

@@ -1,12 +1,19 @@
+import { hasPackage } from '@colonnade/service-kit/programs';
 import { authority } from '../../certificates.ts';
 import { filesOf } from '../../config/files.ts';
 import { hostsOf, type Installation, workloadsOf } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
-import { type Files, toYaml } from '../../text.ts';
+import { below, digest, type Files, toYaml } from '../../text.ts';
 import { type Manifest, manifest } from './manifest.ts';
-import { backupAccount, jobs } from './provision.ts';
-import { operatorFiles, secret } from './secrets.ts';
+import { prometheusRule } from './monitoring.ts';
+import { backupAccount, provisionJob, provisionManifests } from './provision.ts';
+import { reviewOf } from './review.ts';
+import { NEVER_PRUNE } from './root-key.ts';
+import { operatorFiles, partSecret, secret } from './secrets.ts';
 import { workloadManifests } from './workloads.ts';
+
+/** The subfolder that has no secrets. */
+export const GITOPS = 'gitops';
 
 /** All objects of an installation, in named groups. Creates missing secrets. */
 export function manifestsOf(site: Installation): [string, Manifest[]][] {
@@ -18,26 +25,36 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
     'ca.crt': authority(site.secrets),
   });
   return [
-    ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
+    [
+      'namespace',
+      [manifest('v1', 'Namespace', name, { metadata: { name, labels, annotations: NEVER_PRUNE } })],
+    ],
     ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
-    ['operator', [...jobs(site), rotator]],
+    ['provision', [...provisionManifests(site), rotator]],
   ];
 }
 
-/** Builds the files of a kustomization. Only `secrets.yaml` contains secrets. */
+/** Builds the files of a kustomization, and a copy to commit. Only `secrets.yaml` contains secrets. */
 export function kubernetesFiles(site: Installation, namespace: string): Files {
   const groups = manifestsOf(site);
   const isSecret = ({ kind }: Manifest) => kind === 'Secret';
   const text = (manifests: Manifest[]) => manifests.map(toYaml).join('---\n');
-  const files = {
-    ...Object.fromEntries(
-      groups.map(([name, all]) => [`${name}.yaml`, text(all.filter((one) => !isSecret(one)))]),
-    ),
-    'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))),
+  const kustomize = (files: Files) => {
+    const header = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', namespace };
+    return { ...files, 'kustomization.yaml': toYaml({ ...header, resources: Object.keys(files) }) };
   };
-  const kustomization = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', namespace };
-  return { ...files, 'kustomization.yaml': toYaml({ ...kustomization, resources: Object.keys(files) }) };
+  const open = Object.fromEntries(
+    groups.map(([name, all]) => [`${name}.yaml`, text(all.filter((one) => !isSecret(one)))]),
+  );
+  return {
+    ...kustomize({ ...open, 'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))) }),
+    'operator.yaml': text([...provisionManifests(site), provisionJob(site)]),
+    ...below(GITOPS, { ...kustomize(open), 'review.txt': reviewOf(site) }),
+    // This is a separate kustomization, because it needs Prometheus Operator's CRDs.
+    ...(hasPackage() &&
+      below(`${GITOPS}/monitoring`, kustomize({ 'alerts.yaml': toYaml(prometheusRule()) }))),
+  };
 }
 
 function partManifests(site: Installation, part: Part): Manifest[] {
@@ -47,7 +64,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     ),
   );
   return [
-    secret(part, files),
+    partSecret(site, part, files, digest(files)),
     ...workloadsOf(site, [part]).flatMap((name) => workloadManifests(site, name, files)),
   ];
 }

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { bundleOf } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP, LAST_PROVEN } from '../../backup/manifest.ts';
 import { DOCTOR_KEY } from '../../config/sign-in.ts';
-import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../../installation.ts';
+import { type Installation, imageOf, isRetiring, isStateless } from '../../installation.ts';
 import {
   configDir,
   DEFAULT_PORTS,
@@ -15,6 +15,9 @@ import {
 } from '../../parts.ts';
 import { probesOf } from './lifecycle.ts';
 import { requestsOf } from './resources.ts';
+import { secretNameOf } from './root-key.ts';
+import { FILES_DIGEST, FORMER_CA, startScript } from './start.ts';
+import { PROVISION_PORT } from './upgrade-order.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -89,21 +92,18 @@ export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name
 export function partPod(site: Installation, workload: Workload) {
   const part = partOf(workload);
   const dir = configDir(part);
-  // Copy the files, because a mounted Secret is group-readable and the services reject that. Disable core dumps here,
-  // because they would hold decrypted secrets and a pod has no field for that limit.
-  const script = `umask 077; ulimit -c 0
-pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}
-for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done
-mkdir -p ${stateDir(site, part)}
-exec sh -e ${dir}/start`;
-  const tokens = hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : [];
+  const extras = [
+    ...(isStateless(part) ? [] : [FORMER_CA]),
+    ...(hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : []),
+  ];
   const container = {
     name: part,
     image: imageOf(site, part),
-    command: ['/bin/sh', '-ec', script],
+    command: ['/bin/sh', '-ec', startScript(site, part)],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
       ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
+      FILES_DIGEST,
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...probesOf(part),
@@ -116,7 +116,7 @@ exec sh -e ${dir}/start`;
       { name: 'config', mountPath: dir },
       { name: 'state', mountPath: STATE_ROOT },
       { name: 'tmp', mountPath: '/tmp' },
-      ...tokens.map(({ mount }) => mount),
+      ...extras.map(({ mount }) => mount),
     ],
   };
   const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
@@ -132,9 +132,9 @@ exec sh -e ${dir}/start`;
     topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(workload) }],
     containers: [container],
     volumes: [
-      { name: 'secret', secret: { secretName: part, defaultMode: 0o440 } },
+      { name: 'secret', secret: { secretName: secretNameOf(site, part), defaultMode: 0o440 } },
       ...inMemory.map((name) => ({ name, emptyDir: { medium: 'Memory' } })),
-      ...tokens.map(({ volume }) => volume),
+      ...extras.map(({ volume }) => volume),
     ],
   };
 }
@@ -142,6 +142,17 @@ exec sh -e ${dir}/start`;
 /** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
 export function commandPod(site: Installation, words: readonly string[]) {
   return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
+}
+
+/** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
+export function provisionPod(site: Installation) {
+  const pod = toolPod(site, [IN_POD, 'provision'], [siteVolume(site)], [FILES_DIGEST]);
+  const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
+  return {
+    ...pod,
+    restartPolicy: 'Always',
+    containers: pod.containers.map((one) => ({ ...one, readinessProbe })),
+  };
 }
 
 /**
@@ -176,7 +187,10 @@ export function operatorSecrets(site: Installation): string[] {
 
 function siteVolume(site: Installation): Volume {
   const items = [
-    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN].map((key) => ({ key, path: `secrets/${key}` })),
+    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN, 'digest'].map((key) => ({
+      key,
+      path: `secrets/${key}`,
+    })),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
   // The Secret is optional, because the backup timestamps may be missing, and so may a secret that has not been applied

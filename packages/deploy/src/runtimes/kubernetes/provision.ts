@@ -1,9 +1,10 @@
 import { PAUSED } from '../../backup/manifest.ts';
 import { type Installation, workloadsOf } from '../../installation.ts';
-import { digest } from '../../text.ts';
 import { type Manifest, manifest } from './manifest.ts';
-import { commandPod, selectorOf } from './pods.ts';
+import { podTemplate } from './pod-settings.ts';
+import { commandPod, provisionPod, selectorOf } from './pods.ts';
 import { operatorFiles } from './secrets.ts';
+import { PROVISION, PROVISION_PORT } from './upgrade-order.ts';
 import { workloadOf } from './workloads.ts';
 
 /** The account of the `backup` pod, which can only scale the services that a backup pauses. */
@@ -25,18 +26,37 @@ export function backupAccount(site: Installation): Manifest[] {
   ];
 }
 
-export function jobs(site: Installation): Manifest[] {
-  const template = (...words: string[]) => ({
-    metadata: { labels: selectorOf('operator').matchLabels },
-    spec: commandPod(site, words),
-  });
+const commandTemplate = (site: Installation, ...words: string[]) =>
+  podTemplate(site, { labels: selectorOf('operator').matchLabels }, commandPod(site, words));
+
+/** Unlike a Job, a Deployment accepts a new image, never expires, and runs again for an earlier configuration. */
+export function provisionManifests(site: Installation): Manifest[] {
+  const labels = { ...selectorOf('operator').matchLabels, 'app.kubernetes.io/component': PROVISION };
+  const annotations = { 'colonnade/files': operatorFiles(site).digest };
+  const [selector, ports] = [{ matchLabels: labels }, [{ port: PROVISION_PORT }]];
   return [
-    // Jobs are immutable, so each version of the configuration gets its own.
-    manifest('batch/v1', 'Job', `provision-${digest(operatorFiles(site))}`, {
-      spec: { ttlSecondsAfterFinished: 86_400, template: template('deploy', 'provision') },
+    manifest('apps/v1', 'Deployment', PROVISION, {
+      spec: { selector, template: podTemplate(site, { labels, annotations }, provisionPod(site)) },
+    }),
+    manifest('v1', 'Service', PROVISION, { spec: { selector: labels, ports } }),
+    manifest('networking.k8s.io/v1', 'NetworkPolicy', PROVISION, {
+      spec: {
+        podSelector: selector,
+        policyTypes: ['Ingress'],
+        ingress: [{ from: [{ podSelector: {} }], ports }],
+      },
     }),
     manifest('batch/v1', 'CronJob', 'doctor', {
-      spec: { schedule: '@daily', jobTemplate: { spec: { backoffLimit: 0, template: template('doctor') } } },
+      spec: {
+        schedule: '@daily',
+        jobTemplate: { spec: { backoffLimit: 0, template: commandTemplate(site, 'doctor') } },
+      },
     }),
   ];
 }
+
+/** The upgrade script waits for this Job. Jobs are immutable, so each version of the configuration gets its own. */
+export const provisionJob = (site: Installation): Manifest =>
+  manifest('batch/v1', 'Job', `provision-${operatorFiles(site).digest}`, {
+    spec: { ttlSecondsAfterFinished: 86_400, template: commandTemplate(site, 'deploy', 'provision') },
+  });

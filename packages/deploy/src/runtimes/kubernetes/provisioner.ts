@@ -1,0 +1,50 @@
+// The program of the provisioning pod.
+import { realpathSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { VERSION } from '@colonnade/service-kit/version';
+import { provision } from '../../apply.ts';
+import { openInstallation } from '../../installation.ts';
+import { listRunningProcesses } from '../../servers/nats.ts';
+import { messageOf } from '../../text.ts';
+import { SITE_FILE } from './pods.ts';
+import { createTurnServer, PROVISION_PORT } from './upgrade-order.ts';
+
+const PAUSE_MS = 5000;
+
+/** The kubelet gives each version of a Secret its own folder, so resolving the link avoids a mix of two versions. */
+const open = () =>
+  openInstallation(realpathSync(SITE_FILE), {
+    version: VERSION,
+    signal: new AbortController().signal,
+    say: console.error,
+    createSecrets: false,
+  });
+
+/**
+ * Provisions whenever the Secret comes to match this pod's manifest. That can happen more than once, because the pod
+ * outlives a change that failed halfway and was taken back. The pod is ready once it listens.
+ */
+export async function keepProvisioned(): Promise<never> {
+  process.once('SIGTERM', () => process.exit());
+  const server = createTurnServer(VERSION, () => listRunningProcesses(open()));
+  let isDone = false;
+  const look = async () => {
+    const site = open();
+    if (site.secrets.find('digest') !== process.env.FILES_DIGEST)
+      throw new Error(
+        `The Secret "operator" was not written with this pod's manifest: apply both from one run.`,
+      );
+    if (!isDone) await provision(site);
+    isDone = true;
+    if (!server.listening) server.listen(PROVISION_PORT);
+    return 'Provisioning is complete.';
+  };
+  for (let told = ''; ; await sleep(PAUSE_MS)) {
+    const news = await look().catch((thrown: unknown) => {
+      isDone = false;
+      return messageOf(thrown);
+    });
+    if (news !== told) console.error(news);
+    told = news;
+  }
+}

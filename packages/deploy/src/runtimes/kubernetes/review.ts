@@ -1,0 +1,45 @@
+// Settings reach the pods inside Secrets, so reviewers get a summary that is safe to commit.
+import { createHmac } from 'node:crypto';
+import path from 'node:path';
+import { HOOKS, readTexts } from '../../config/own-files.ts';
+import { mastersIn } from '../../config/redis.ts';
+import type { Installation } from '../../installation.ts';
+import { SERVICES } from '../../parts.ts';
+import { toYaml } from '../../text.ts';
+
+const HEADER = '# A summary of colonnade.yaml and its files, for reviewers. Editing it has no effect.\n';
+
+/** Any setting may hold a secret, even a number, so a value is shown only if the name says that it is harmless. */
+const HARMLESS_NAME =
+  /_(?:MS|S|DAYS|VERSIONS|BYTES|MIB|PORT|FILE|LEVEL|MODE|FORMAT|CONCURRENCY|BURST|PER_[A-Z]+|MAX_?(?:AGE|SIZE|BACKUP))$|^(?:COMPATIBILITY|TRUSTED_PROXIES|PILLARENV_POLICY|SECRET_WRITERS)$/u;
+
+export function reviewOf({ description, secrets, dir }: Installation): string {
+  // The digest is keyed, because a PIN could be guessed from a plain one.
+  const hide = (text: string) =>
+    `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;
+  const show = ([name, value]: [string, string]) => [
+    name,
+    HARMLESS_NAME.test(name) || ['true', 'false'].includes(value) ? value : hide(value),
+  ];
+  const { root_key, mongodb } = description;
+  const settings = Object.entries(description.settings).map(([service, all]) => [
+    service,
+    Object.fromEntries(Object.entries(all).map(show)),
+  ]);
+  const files = [HOOKS, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
+    readTexts(path.join(dir, folder)).map(({ name, text, mode }) => [`${folder}/${name}`, hide(mode + text)]),
+  );
+  const summary = {
+    ...description,
+    mongodb: mongodb && hide(mongodb),
+    root_key: root_key && {
+      ...root_key,
+      wrap: hide(root_key.wrap ?? ''),
+      unwrap: hide(root_key.unwrap ?? ''),
+    },
+    settings: Object.fromEntries(settings),
+    files: Object.fromEntries(files),
+    masters: mastersIn(secrets),
+  };
+  return HEADER + toYaml(summary);
+}

@@ -1,0 +1,72 @@
+// The shell script that prepares a part's pod and then runs its `start` file.
+import { type Installation, isStateless, stateDir } from '../../installation.ts';
+import { configDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
+import { quote } from '../../text.ts';
+import { awaitTurnProgram, PROVISION, PROVISION_PORT } from './upgrade-order.ts';
+
+const OWNER_FILE = `${STATE_ROOT}/.owner`;
+
+/** A shell condition: the mounted Secret and the pod's volume belong to the same installation. */
+export const HAS_OWN_SECRET = `grep -qxFf /secret/owner ${OWNER_FILE}`;
+
+/** Volumes from 0.5.0 have no owner file. That release's Secret is never overwritten, so its CA identifies them. */
+export const FORMER_CA = {
+  mount: { name: 'former', mountPath: '/former', readOnly: true },
+  volume: {
+    name: 'former',
+    secret: { secretName: 'crypto-kms', optional: true, items: [{ key: '0.nats-ca', path: 'ca.crt' }] },
+  },
+};
+
+/** Gives a pod the digest of the files that its manifest was written for. */
+export const FILES_DIGEST = {
+  name: 'FILES_DIGEST',
+  valueFrom: { fieldRef: { fieldPath: "metadata.annotations['colonnade/files']" } },
+};
+
+/**
+ * Secrets and manifests can be applied at different times. The pod can't wait for a match, because it may be the
+ * manifest that is late. The kubelet would turn `$$` into `$`.
+ */
+const RESTART_ON_MATCH = `is_current() { grep -qsxF "$FILES_DIGEST" /secret/digest; }
+if ! is_current; then
+  echo "The Secret was not written with this pod's manifest. The pod will restart when they match." >&2
+  (until is_current; do sleep 5; done; kill \${$}) &
+fi`;
+
+/**
+ * The script copies the files, because a mounted Secret is group-readable and the services reject that. It disables
+ * core dumps, because they would hold decrypted secrets and a pod has no field for that limit.
+ */
+export function startScript(site: Installation, part: Part): string {
+  const [dir, state] = [configDir(part), stateDir(site, part)];
+  const turn = awaitTurnProgram(`http://${PROVISION}:${PROVISION_PORT}`, part);
+  return [
+    // Process 1 ignores signals that it has no handler for.
+    "umask 077; ulimit -c 0; trap 'exit 143' TERM",
+    `pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}`,
+    ...(isService(part) ? [`node -e ${quote(turn)} & wait $!`] : []),
+    ...(isStateless(part) ? [] : [awaitOwnSecret(state)]),
+    RESTART_ON_MATCH,
+    `for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done`,
+    `mkdir -p ${state}`,
+    // The kubelet opens every file to the group when it applies fsGroup again.
+    ...(isService(part) ? [`find ${state} -maxdepth 0 -perm /077 -exec chmod -R go= {} \\;`] : []),
+    `exec sh -e ${dir}/start`,
+  ].join('\n');
+}
+
+/**
+ * A server that started with foreign credentials would let their provisioning pod change its data. Waiting also halts
+ * the rollout at its first pod. A full disk must not keep the pod from starting.
+ */
+function awaitOwnSecret(state: string): string {
+  return `is_own() {
+  if [ -s ${OWNER_FILE} ]; then ${HAS_OWN_SECRET}
+  elif [ -d ${state} ] && [ -s /former/ca.crt ]; then grep -qFf /secret/ca /former/ca.crt
+  fi
+}
+is_own || echo 'Waiting: this volume belongs to another installation than the Secret. Apply files from the right "secrets" folder. See docs/operate/kubernetes.md#if-you-applied-the-wrong-files' >&2
+until is_own; do sleep 2; done
+cat /secret/owner >${OWNER_FILE}.new && mv ${OWNER_FILE}.new ${OWNER_FILE} || true`;
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
+import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import { VERSION } from '@colonnade/service-kit/version';
+import { SERVICES } from '../src/parts.ts';
+import { awaitTurnProgram, createTurnServer } from '../src/runtimes/kubernetes/upgrade-order.ts';
+
+const OLD = '0.0.9';
+
+async function serve(t: TestContext, listRunning: Parameters<typeof createTurnServer>[1]): Promise<string> {
+  const server = createTurnServer(VERSION, listRunning).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+const awaitTurn = (origin: string) =>
+  promisify(execFile)(process.execPath, ['-e', awaitTurnProgram(origin, 'crypto-kms')], {
+    cwd: PACKAGE_ROOT,
+  });
+
+test('a new release starts after provisioning, one service at a time', async (t) => {
+  let running: string[][] = [];
+  const origin = await serve(t, async () =>
+    SERVICES.flatMap((name, index) => (running[index] ?? []).map((version) => ({ name, version }))),
+  );
+  const admitted = async (version: string, ...versions: string[][]) => {
+    running = versions;
+    const answers = await Promise.all(SERVICES.map((name) => fetch(`${origin}/${name}/${version}`)));
+    return SERVICES.filter((_, index) => answers[index]?.ok);
+  };
+  assert.deepEqual(await admitted('100.0.0'), []);
+  assert.deepEqual(await admitted(VERSION), SERVICES);
+  assert.deepEqual(await admitted(OLD, [OLD]), SERVICES);
+  assert.deepEqual(await admitted(VERSION, [], [], [OLD]), ['audit-sink']);
+  assert.deepEqual(await admitted(VERSION, [VERSION], [OLD, VERSION], [OLD]), ['audit-sink', 'crypto-kms']);
+  assert.deepEqual(await admitted(VERSION, [OLD], [OLD], [VERSION]), ['audit-sink', 'pillar-api']);
+});
+
+test('a pod waits for its turn, but not for a provisioning pod that cannot tell', async (t) => {
+  const versions = [OLD, OLD, VERSION];
+  const upgrading = await serve(t, async () => [
+    { name: 'audit-sink', version: versions.shift() ?? VERSION },
+  ]);
+  const broken = await serve(t, () => Promise.reject(new Error('NATS is down')));
+  const [waited] = await Promise.all([awaitTurn(upgrading), awaitTurn(broken)]);
+  assert.match(waited.stderr, /Waiting for audit-sink/u);
+  assert.deepEqual(versions, []);
+});
