@@ -115,6 +115,13 @@ class Transport(ModuleCase):
         self.assertEqual(self.compile(**changes)["role"], "web")
         self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=None, sentinel={"hosts": hosts, "service": "other"})
 
+    def test_unreachable_sentinels_are_named_in_plain_words(self):
+        address = f"127.0.0.1:{free_port()}"
+        self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=None, sentinel={"hosts": [address], "service": "bridge"})
+        self.assertIn(f"no Sentinel names a working primary for bridge (asked {address})", self.logged())
+        self.assertIn("Connection refused", self.logged())
+        self.assertNotIn("<", self.logged())
+
     def start_redis(self, *arguments):
         server = RedisServer(tempfile.mkdtemp(dir=self.folder), "--repl-diskless-sync-delay", "0", *arguments)
         self.addCleanup(server.stop)

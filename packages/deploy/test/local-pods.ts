@@ -1,0 +1,65 @@
+// Runs the scripts of Kubernetes pods as local processes. Pod N of each part listens on 127.0.0.(N+1).
+import { execFile } from 'node:child_process';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { type Child, freePort, startChild } from '@colonnade/embedded/servers';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { type Installation, openInstallation } from '../src/installation.ts';
+import { CONFIG_ROOT, type Ports, STATE_ROOT } from '../src/parts.ts';
+import type { Files } from '../src/text.ts';
+
+export type LocalPod = Awaited<ReturnType<typeof createPod>>;
+
+/** Opens a new installation in the namespace `pillars`, with free ports for the given servers. */
+export async function openLocalSite(
+  owned: AsyncDisposableStack,
+  more: object,
+  servers: readonly (keyof Ports)[] = [],
+): Promise<Installation> {
+  const file = path.join(owned.use(await tempDir('pods')).path, 'colonnade.yaml');
+  await writeFile(file, JSON.stringify({ kubernetes: 'pillars', image: 'colonnade:1', url: 'https://pillars.example', ...more }));
+  const { signal } = new AbortController();
+  const site = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
+  const ports = { ...site.ports };
+  for (const server of servers) ports[server] = await freePort();
+  return { ...site, ports };
+}
+
+/** @param programs a folder to add to the PATH */
+export async function createPod(owned: AsyncDisposableStack, part: string, index: number, files: Files, programs = '/usr/sbin') {
+  const root = owned.use(await tempDir('pod')).path;
+  const address = `127.0.0.${index + 1}`;
+  const dir = part === 'gateway' ? `${root}/secret` : `${root}/config/${part}`;
+  const localize = (text: string): string =>
+    text
+      .replaceAll(/(?<=\s)\/secret\//gu, `${root}/secret/`)
+      .replaceAll(CONFIG_ROOT, `${root}/config`)
+      .replaceAll(STATE_ROOT, `${root}/state`)
+      .replaceAll(/0\.0\.0\.0|127\.0\.0\.1(?!\/)|(?<=bind )(?=:)/gu, address)
+      .replaceAll(/[a-z]+-(\d)\.(?:[a-z]+\.)?pillars\.svc/gu, (_, pod) => `127.0.0.${Number(pod) + 1}`);
+  for (const folder of [dir, `${root}/secret`, `${root}/state/${part}`]) await mkdir(folder, { recursive: true });
+  for (const [name, text] of Object.entries(files)) await writeFile(`${dir}/${name}`, localize(text), { mode: 0o600 });
+  const env = { ...process.env, PATH: `${programs}:${process.env.PATH}` };
+  const run = (script: string) =>
+    promisify(execFile)('sh', ['-e', `${dir}/${script}`], { env }).catch((cause) => {
+      throw new Error(`${script} failed: ${cause.stdout}${cause.stderr}`, { cause });
+    });
+  let child: Child | undefined;
+  owned.defer(async () => void (await child?.stop()));
+  return {
+    root,
+    address,
+    run,
+    log: () => readFile(`${root}/log`, 'utf8'),
+    untilReady: () => waitFor(`${part}-${index}`, () => run('ready'), { limitMs: 120_000, everyMs: 1000 }),
+    async start(): Promise<void> {
+      child = await startChild({ command: 'sh', args: ['-e', `${dir}/start`], env, logFile: `${root}/log` });
+    },
+    async end(signal: NodeJS.Signals): Promise<void> {
+      child?.signal(signal);
+      await child?.exited;
+    },
+  };
+}

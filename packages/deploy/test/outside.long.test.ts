@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { after, describe, test } from 'node:test';
+import { parse } from 'yaml';
+import { certificate } from '../src/certificates.ts';
+import { exchangeFiles } from '../src/config/nats.ts';
+import type { Installation } from '../src/installation.ts';
+import { addMaster } from '../src/masters.ts';
+import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
+import { openLocalSite } from './local-pods.ts';
+
+const allow = ['192.0.2.0/24'];
+const EXCHANGE = 'exchange-0.exchange.pillars.svc';
+
+function find(site: Installation, kind: string, name: string) {
+  const all = manifestsOf(site).flatMap(([, group]) => group);
+  return all.find((one) => one.kind === kind && one.metadata.name === name);
+}
+
+async function addWest(site: Installation) {
+  for (const file of ['token', 'redis-password', 'users.acl']) site.secrets.put(`masters/west/${file}`, 'user master-west');
+  await addMaster(site, 'west');
+  return parse(site.secrets.get('masters/west/colonnade.conf')).ext_pillar[0].colonnade;
+}
+
+describe('access from outside a Kubernetes cluster', () => {
+  const owned = new AsyncDisposableStack();
+  const open = (more: object) => openLocalSite(owned, { size: 'small', exchange: true, ...more });
+  after(() => owned.disposeAsync());
+
+  test('a master gets the address of a Service that keeps and checks its source', async () => {
+    const site = await open({ outside: { bridge: { address: '198.51.100.1', port: 443, allow } } });
+    assert.partialDeepStrictEqual(find(site, 'Service', 'bridge-outside'), {
+      spec: {
+        loadBalancerIP: '198.51.100.1',
+        loadBalancerSourceRanges: allow,
+        externalTrafficPolicy: 'Local',
+        ports: [{ port: 443, targetPort: 6380 }],
+      },
+    });
+    assert.partialDeepStrictEqual(find(site, 'NetworkPolicy', 'gateway'), {
+      spec: { ingress: [{ from: [{ ipBlock: { cidr: allow[0] } }], ports: [{ port: 6380 }] }] },
+    });
+    assert.partialDeepStrictEqual(await addWest(site), { host: '198.51.100.1', port: 443 });
+  });
+
+  test('adding a master restarts no Redis, and says if it can only connect from inside', async () => {
+    const said: string[] = [];
+    const site = { ...(await open({})), say: (text: string) => void said.push(text) };
+    const before = find(site, 'StatefulSet', 'redis');
+    await addWest(site);
+    assert.deepEqual(find(site, 'StatefulSet', 'redis'), before);
+    assert.match(said.join('\n'), /west can only connect from inside the cluster/u);
+    assert.equal(find(site, 'Deployment', 'gateway'), undefined);
+  });
+
+  test("the exchange's certificate has every name that clients use", async () => {
+    const site = await open({ outside: { exchange: { address: 'events.example', allow } } });
+    const issued = new X509Certificate(String(exchangeFiles(site, EXCHANGE)['tls.crt']));
+    for (const name of ['events.example', 'localhost', 'exchange.pillars.svc.cluster.local'])
+      assert.equal(issued.checkHost(name), name);
+  });
+
+  test("a certificate from the operator's own CA needs no new names", async () => {
+    const site = await open({});
+    const own = certificate(site.secrets, `exchange-${EXCHANGE}`, [EXCHANGE, 'exchange.pillars.svc', 'pillars.example']);
+    site.secrets.remove('ca.key');
+    assert.equal(exchangeFiles(site, EXCHANGE)['tls.crt'], own['tls.crt']);
+  });
+});

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import net from 'node:net';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import tls from 'node:tls';
+import { BRIDGE_ALIVE_KEY, masterAclRules } from '@colonnade/contracts';
+import { Redis } from 'ioredis';
+import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
+import { findForTests } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { filesOf } from '../src/config/files.ts';
+import { gatewayFiles } from '../src/config/gateway.ts';
+import { BRIDGE, redisUsers } from '../src/config/redis.ts';
+import { hostsOf, type Installation } from '../src/installation.ts';
+import { createPod, type LocalPod, openLocalSite } from './local-pods.ts';
+
+const GATEWAY = '127.0.0.9';
+
+describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
+  const owned = new AsyncDisposableStack();
+  const pods = { redis: [] as LocalPod[], sentinel: [] as LocalPod[] };
+  let site: Installation;
+
+  const trust = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE });
+  const mountUsers = ({ root }: LocalPod) => writeFile(`${root}/secret/0.users.acl`, `${redisUsers(site).join('\n')}\n`);
+
+  async function call(host: string, command: string, ...words: string[]): Promise<string[]> {
+    const login = { username: 'colonnade-admin', password: site.secrets.get('redis-admin') };
+    const redis = new Redis(site.ports.redis, host, { ...login, tls: trust(), protocol: 2, retryStrategy: () => null });
+    // The command fails too.
+    redis.on('error', () => {});
+    return (await redis.call(command, ...words).finally(() => redis.disconnect())) as string[];
+  }
+
+  async function behindGateway(): Promise<LocalPod | undefined> {
+    const [, bound] = await call(GATEWAY, 'CONFIG', 'GET', 'bind');
+    return pods.redis.find(({ address }) => address === bound);
+  }
+
+  async function untilSettled(): Promise<LocalPod> {
+    for (const pod of [...pods.redis, ...pods.sentinel]) await pod.untilReady();
+    return await waitFor('the gateway to reach the primary', async () => {
+      const pod = await behindGateway();
+      const [role, , replicas] = await call(String(pod?.address), 'ROLE');
+      return role === 'master' && replicas?.length === 2 ? pod : undefined;
+    });
+  }
+
+  /** The downloaded redis-server is a script that finds its libraries, and redis-cli needs the same. */
+  async function findPrograms(): Promise<string> {
+    const server = (await findForTests('redis')).path;
+    const script = await readFile(server, 'latin1');
+    if (script.startsWith('#!')) {
+      const cli = script.replaceAll('bin/redis-server', 'bin/redis-cli').replace('$0', () => server);
+      await writeFile(path.join(site.dir, 'redis-cli'), cli, { mode: 0o755 });
+    }
+    return `${site.dir}:${path.dirname(server)}`;
+  }
+
+  before(async () => {
+    const outside = { bridge: { address: GATEWAY, allow: ['127.0.0.1/32'] } };
+    site = await openLocalSite(owned, { outside, images: { redis: 'redis:7.0' } }, ['redis', 'sentinel', 'proxy']);
+    const programs = await findPrograms();
+    for (const part of ['redis', 'sentinel'] as const) {
+      for (const [index, host] of hostsOf(site, part).entries()) {
+        const pod = await createPod(owned, part, index, filesOf(site, { part, host }), programs);
+        for (const file of ['secret/owner', 'state/.owner']) await writeFile(`${pod.root}/${file}`, 'ours\n');
+        await mountUsers(pod);
+        await pod.start();
+        pods[part].push(pod);
+      }
+    }
+    await (await createPod(owned, 'gateway', 8, gatewayFiles(site))).start();
+  });
+  after(() => owned.disposeAsync());
+
+  test('only the allowed ranges get through, and no probe causes a TLS error', async () => {
+    await untilSettled();
+    const place = { host: GATEWAY, port: site.ports.redis };
+    const socket = net.connect({ ...place, localAddress: '127.0.0.8' });
+    await assert.rejects(once(tls.connect({ socket, ...trust() }), 'secureConnect'));
+    for (const pod of [...pods.redis, ...pods.sentinel]) {
+      const { length } = await pod.log();
+      for (const probe of ['alive', 'ready']) await pod.run(probe);
+      assert.doesNotMatch((await pod.log()).slice(length), /Error accepting/u);
+    }
+  });
+
+  test('users come and go without a restart, unless they belong to another installation', async () => {
+    const pod = await untilSettled();
+    const hasUser = async (owner: string) => {
+      await writeFile(`${pod.root}/secret/owner`, owner);
+      await mountUsers(pod);
+      await pod.untilReady();
+      return (await call(pod.address, 'ACL', 'USERS')).includes('master-west');
+    };
+    site.secrets.put('masters/west/users.acl', `user master-west ${masterAclRules('west', 'p'.repeat(43)).join(' ')}`);
+    assert.equal(await hasUser('theirs'), false);
+    assert.equal(await hasUser('ours'), true);
+    site.secrets.remove('masters/west/users.acl');
+    assert.equal(await hasUser('ours'), false);
+  });
+
+  test('a primary hands over before it stops, and returns as a replica even without its volume', async () => {
+    const old = await untilSettled();
+    await call(old.address, 'SET', BRIDGE_ALIVE_KEY, 'merger');
+    await old.run('stop');
+    const roles = await Promise.all(pods.redis.filter((pod) => pod !== old).map((pod) => call(pod.address, 'ROLE')));
+    assert.ok(roles.some(([role]) => role === 'master'));
+    await old.end('SIGTERM');
+    await assert.rejects(old.run('alive'));
+    assert.notEqual(await waitFor('the gateway', behindGateway), old);
+    await rm(`${old.root}/state/redis/redis.conf`);
+    await old.start();
+    assert.equal((await waitFor('Redis', () => call(old.address, 'ROLE')))[0], 'slave');
+  });
+
+  test('a killed primary that restarts at once does not erase its replicas', async () => {
+    const old = await untilSettled();
+    await old.end('SIGKILL');
+    await old.start();
+    await untilSettled();
+    assert.equal(await call(GATEWAY, 'GET', BRIDGE_ALIVE_KEY), 'merger');
+  });
+
+  test('a replica without a primary is not ready, and all recover from a cold start', async () => {
+    const primary = await untilSettled();
+    const replicas = pods.redis.filter((pod) => pod !== primary);
+    for (const pod of [...pods.sentinel, ...pods.redis]) await pod.end('SIGKILL');
+    for (const pod of replicas) {
+      await pod.start();
+      await waitFor('Redis', () => pod.run('alive'));
+      await assert.rejects(pod.run('ready'), /neither the primary nor in sync/u);
+    }
+    for (const pod of [primary, ...pods.sentinel]) await pod.start();
+    await untilSettled();
+  });
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { MongoClient } from 'mongodb';
+import { findMongod } from '../../../test/support/replica-set.ts';
+import { findForTests } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { filesOf } from '../src/config/files.ts';
+import { hostsOf } from '../src/installation.ts';
+import { createPod, openLocalSite } from './local-pods.ts';
+
+async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
+  const site = await openLocalSite(owned, { size }, [part, 'natsMonitor', 'natsRoutes']);
+  const host = String(hostsOf(site, part)[0]);
+  const program = part === 'nats' ? (await findForTests('nats')).path : await findMongod();
+  const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), path.dirname(program));
+  await pod.start();
+  const untilLogged = (text: string) => waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });
+  await untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
+  return { site, host, pod, untilLogged };
+}
+
+test('a MongoDB pod is ready only as a working member, or while its key is being renewed', async () => {
+  await using owned = new AsyncDisposableStack();
+  const { site, host, pod } = await startPod(owned, 'mongodb', 'small');
+  await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
+  const address = `${pod.address}:${site.ports.mongodb}`;
+  await using client = new MongoClient(`mongodb://${address}/?directConnection=true&authSource=local&authMechanism=SCRAM-SHA-256`, {
+    auth: { username: '__system', password: site.secrets.get('mongodb-members') },
+    tls: true,
+    ca: site.secrets.get('ca.crt'),
+    servername: host,
+  });
+  const admin = client.db('admin');
+  await admin.command({ replSetInitiate: { _id: 'colonnade', members: [{ _id: 0, host: address }] } });
+  await pod.untilReady();
+  await admin.command({ replSetStepDown: 600, secondaryCatchUpPeriodSecs: 1, force: true });
+  await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
+  await writeFile(`${pod.root}/config/mongodb/members.key`, 'renewed');
+  await pod.run('ready');
+  console.log((await pod.log()).split('\n').slice(-9).join('\n')); //DEBUG
+  await pod.end('SIGKILL');
+  await assert.rejects(pod.run('ready'), /does not answer/u);
+});
+
+test('a NATS pod in a cluster enters lame duck mode before it stops', async () => {
+  await using owned = new AsyncDisposableStack();
+  const { pod, untilLogged } = await startPod(owned, 'nats', 'standard');
+  await pod.run('stop');
+  await untilLogged('Entering lame duck mode');
+});
+
+test('a lone NATS pod is killed, because a graceful stop can drop an acknowledged record', async () => {
+  await using owned = new AsyncDisposableStack();
+  const { site, pod } = await startPod(owned, 'nats', 'small');
+  await pod.end('SIGTERM');
+  await assert.rejects(fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`));
+  assert.doesNotMatch(await pod.log(), /Shutdown/u);
+});
