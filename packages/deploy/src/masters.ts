@@ -3,6 +3,7 @@ import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } 
 import type { z } from 'zod';
 import { BRIDGE_KEY, findPublicBridgeKey, setsBridgeKey } from './bridge-keys.ts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
+import { entrancesOf } from './config/gateway.ts';
 import { BRIDGE, redisUsers } from './config/redis.ts';
 import type { Credential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
@@ -42,7 +43,13 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     );
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
-    site.say('Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply"');
+    site.say(
+      'Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply", within about two minutes',
+    );
+    if (!site.description.outside?.bridge)
+      site.say(
+        `${id} can only connect from inside the cluster. If it runs elsewhere, add "outside: {bridge: {address: NAME, allow: [RANGE]}}" to colonnade.yaml, and run this command again`,
+      );
   } else {
     const files = { 'users.acl': `${redisUsers(site).join('\n')}\n` };
     for (const redis of reachable(site, instancesOf(site, ['redis']))) await replaceFiles(site, redis, files);
@@ -158,12 +165,18 @@ export function bridgeKeyOf({ secrets }: Installation, master: string): string |
   );
 }
 
+function bridgeAddressOf(site: Installation): object {
+  const outside = entrancesOf(site).find(({ name }) => name === 'bridge');
+  if (outside) return { host: outside.address, port: outside.port };
+  return site.isCluster
+    ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
+    : { host: hostsOf(site, 'redis')[0], port: site.ports.redis };
+}
+
 function saltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
   const colonnade = {
     master,
-    ...(site.isCluster
-      ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
-      : { host: hostsOf(site, 'redis')[0], port: site.ports.redis }),
+    ...bridgeAddressOf(site),
     username: `master-${master}`,
     password_file: `${ON_MASTER}/redis-password`,
     token_file: `${ON_MASTER}/token`,

@@ -19,7 +19,10 @@ export async function openLocalSite(
   servers: readonly (keyof Ports)[] = [],
 ): Promise<Installation> {
   const file = path.join(owned.use(await tempDir('pods')).path, 'colonnade.yaml');
-  await writeFile(file, JSON.stringify({ kubernetes: 'pillars', image: 'colonnade:1', url: 'https://pillars.example', ...more }));
+  await writeFile(
+    file,
+    JSON.stringify({ kubernetes: 'pillars', image: 'colonnade:1', url: 'https://pillars.example', ...more }),
+  );
   const { signal } = new AbortController();
   const site = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
   const ports = { ...site.ports };
@@ -28,7 +31,13 @@ export async function openLocalSite(
 }
 
 /** @param programs a folder to add to the PATH */
-export async function createPod(owned: AsyncDisposableStack, part: string, index: number, files: Files, programs = '/usr/sbin') {
+export async function createPod(
+  owned: AsyncDisposableStack,
+  part: string,
+  index: number,
+  files: Files,
+  programs = '/usr/sbin',
+) {
   const root = owned.use(await tempDir('pod')).path;
   const address = `127.0.0.${index + 1}`;
   const dir = part === 'gateway' ? `${root}/secret` : `${root}/config/${part}`;
@@ -39,8 +48,10 @@ export async function createPod(owned: AsyncDisposableStack, part: string, index
       .replaceAll(STATE_ROOT, `${root}/state`)
       .replaceAll(/0\.0\.0\.0|127\.0\.0\.1(?!\/)|(?<=bind )(?=:)/gu, address)
       .replaceAll(/[a-z]+-(\d)\.(?:[a-z]+\.)?pillars\.svc/gu, (_, pod) => `127.0.0.${Number(pod) + 1}`);
-  for (const folder of [dir, `${root}/secret`, `${root}/state/${part}`]) await mkdir(folder, { recursive: true });
-  for (const [name, text] of Object.entries(files)) await writeFile(`${dir}/${name}`, localize(text), { mode: 0o600 });
+  for (const folder of [dir, `${root}/secret`, `${root}/state/${part}`])
+    await mkdir(folder, { recursive: true });
+  for (const [name, text] of Object.entries(files))
+    await writeFile(`${dir}/${name}`, localize(text), { mode: 0o600 });
   const env = { ...process.env, PATH: `${programs}:${process.env.PATH}` };
   const run = (script: string) =>
     promisify(execFile)('sh', ['-e', `${dir}/${script}`], { env }).catch((cause) => {

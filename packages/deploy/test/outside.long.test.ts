@@ -18,7 +18,8 @@ function find(site: Installation, kind: string, name: string) {
 }
 
 async function addWest(site: Installation) {
-  for (const file of ['token', 'redis-password', 'users.acl']) site.secrets.put(`masters/west/${file}`, 'user master-west');
+  for (const file of ['token', 'redis-password', 'users.acl'])
+    site.secrets.put(`masters/west/${file}`, 'user master-west');
   await addMaster(site, 'west');
   return parse(site.secrets.get('masters/west/colonnade.conf')).ext_pillar[0].colonnade;
 }
@@ -63,7 +64,11 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test("a certificate from the operator's own CA needs no new names", async () => {
     const site = await open({});
-    const own = certificate(site.secrets, `exchange-${EXCHANGE}`, [EXCHANGE, 'exchange.pillars.svc', 'pillars.example']);
+    const own = certificate(site.secrets, `exchange-${EXCHANGE}`, [
+      EXCHANGE,
+      'exchange.pillars.svc',
+      'pillars.example',
+    ]);
     site.secrets.remove('ca.key');
     assert.equal(exchangeFiles(site, EXCHANGE)['tls.crt'], own['tls.crt']);
   });

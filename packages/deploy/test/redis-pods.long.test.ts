@@ -24,11 +24,17 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   let site: Installation;
 
   const trust = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE });
-  const mountUsers = ({ root }: LocalPod) => writeFile(`${root}/secret/0.users.acl`, `${redisUsers(site).join('\n')}\n`);
+  const mountUsers = ({ root }: LocalPod) =>
+    writeFile(`${root}/secret/0.users.acl`, `${redisUsers(site).join('\n')}\n`);
 
   async function call(host: string, command: string, ...words: string[]): Promise<string[]> {
     const login = { username: 'colonnade-admin', password: site.secrets.get('redis-admin') };
-    const redis = new Redis(site.ports.redis, host, { ...login, tls: trust(), protocol: 2, retryStrategy: () => null });
+    const redis = new Redis(site.ports.redis, host, {
+      ...login,
+      tls: trust(),
+      protocol: 2,
+      retryStrategy: () => null,
+    });
     // The command fails too.
     redis.on('error', () => {});
     return (await redis.call(command, ...words).finally(() => redis.disconnect())) as string[];
@@ -61,7 +67,11 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
 
   before(async () => {
     const outside = { bridge: { address: GATEWAY, allow: ['127.0.0.1/32'] } };
-    site = await openLocalSite(owned, { outside, images: { redis: 'redis:7.0' } }, ['redis', 'sentinel', 'proxy']);
+    site = await openLocalSite(owned, { outside, images: { redis: 'redis:7.0' } }, [
+      'redis',
+      'sentinel',
+      'proxy',
+    ]);
     const programs = await findPrograms();
     for (const part of ['redis', 'sentinel'] as const) {
       for (const [index, host] of hostsOf(site, part).entries()) {
@@ -96,7 +106,10 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
       await pod.untilReady();
       return (await call(pod.address, 'ACL', 'USERS')).includes('master-west');
     };
-    site.secrets.put('masters/west/users.acl', `user master-west ${masterAclRules('west', 'p'.repeat(43)).join(' ')}`);
+    site.secrets.put(
+      'masters/west/users.acl',
+      `user master-west ${masterAclRules('west', 'p'.repeat(43)).join(' ')}`,
+    );
     assert.equal(await hasUser('theirs'), false);
     assert.equal(await hasUser('ours'), true);
     site.secrets.remove('masters/west/users.acl');
@@ -107,7 +120,9 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     const old = await untilSettled();
     await call(old.address, 'SET', BRIDGE_ALIVE_KEY, 'merger');
     await old.run('stop');
-    const roles = await Promise.all(pods.redis.filter((pod) => pod !== old).map((pod) => call(pod.address, 'ROLE')));
+    const roles = await Promise.all(
+      pods.redis.filter((pod) => pod !== old).map((pod) => call(pod.address, 'ROLE')),
+    );
     assert.ok(roles.some(([role]) => role === 'master'));
     await old.end('SIGTERM');
     await assert.rejects(old.run('alive'));

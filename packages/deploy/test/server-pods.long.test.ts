@@ -16,7 +16,8 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
   const program = part === 'nats' ? (await findForTests('nats')).path : await findMongod();
   const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), path.dirname(program));
   await pod.start();
-  const untilLogged = (text: string) => waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });
+  const untilLogged = (text: string) =>
+    waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });
   await untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
   return { site, host, pod, untilLogged };
 }
@@ -26,12 +27,15 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
   const { site, host, pod } = await startPod(owned, 'mongodb', 'small');
   await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
   const address = `${pod.address}:${site.ports.mongodb}`;
-  await using client = new MongoClient(`mongodb://${address}/?directConnection=true&authSource=local&authMechanism=SCRAM-SHA-256`, {
-    auth: { username: '__system', password: site.secrets.get('mongodb-members') },
-    tls: true,
-    ca: site.secrets.get('ca.crt'),
-    servername: host,
-  });
+  await using client = new MongoClient(
+    `mongodb://${address}/?directConnection=true&authSource=local&authMechanism=SCRAM-SHA-256`,
+    {
+      auth: { username: '__system', password: site.secrets.get('mongodb-members') },
+      tls: true,
+      ca: site.secrets.get('ca.crt'),
+      servername: host,
+    },
+  );
   const admin = client.db('admin');
   await admin.command({ replSetInitiate: { _id: 'colonnade', members: [{ _id: 0, host: address }] } });
   await pod.untilReady();
@@ -39,7 +43,7 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
   await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
   await writeFile(`${pod.root}/config/mongodb/members.key`, 'renewed');
   await pod.run('ready');
-  console.log((await pod.log()).split('\n').slice(-9).join('\n')); //DEBUG
+  assert.doesNotMatch(await pod.log(), /TLS handshake|No SSL certificate/u);
   await pod.end('SIGKILL');
   await assert.rejects(pod.run('ready'), /does not answer/u);
 });

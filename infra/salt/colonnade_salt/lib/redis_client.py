@@ -1,5 +1,6 @@
 """Configures the ``redis`` package from the options: address, TLS, Sentinel and credentials."""
 
+import functools
 import os
 import socket
 
@@ -107,6 +108,14 @@ def _make_sentinels(redis, addresses, arguments):
     Return a client that believes the Sentinel leading a failover only if no other names a primary, because that one
     lists the old primary until every replica follows the new one.
     """
+    causes: list[str] = []
+
+    def note_failure(ask):
+        try:
+            return ask()
+        except (redis.ConnectionError, redis.TimeoutError) as error:
+            causes.append(str(error).rstrip(".")[:200])
+            raise
 
     class Sentinels(redis.sentinel.Sentinel):
         last_resort = None
@@ -120,14 +129,26 @@ def _make_sentinels(redis, addresses, arguments):
 
         def discover_master(self, service_name):
             self.last_resort = None
+            causes.clear()
             try:
                 return super().discover_master(service_name)
             except redis.sentinel.MasterNotFoundError:
                 if address := self.last_resort:
                     return address
-                raise
+                raise _no_primary(service_name, addresses, causes) from None
 
-    return Sentinels(addresses, sentinel_kwargs=arguments)
+    client = Sentinels(addresses, sentinel_kwargs=arguments)
+    for one in client.sentinels:
+        one.sentinel_masters = functools.partial(note_failure, one.sentinel_masters)
+    return client
+
+
+def _no_primary(service: str, addresses: list[tuple[str, int]], causes: list[str]) -> ColonnadeError:
+    """The library's own message is a dump of its connection pools, and recent versions leave out the causes."""
+    asked = ", ".join(f"{host}:{port}" for host, port in addresses)
+    why = "; ".join(dict.fromkeys(causes)) or "unless a failover is under way, check Redis and option sentinel.service"
+    detail = f"no Sentinel names a working primary for {service} (asked {asked}): {why}"
+    return ColonnadeError("redis_unavailable", detail)
 
 
 def _tls_arguments(tls):

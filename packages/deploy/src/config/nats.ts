@@ -85,7 +85,7 @@ function serverFiles(site: Installation, part: NatsPart, host: string, config: s
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),
-    ...(description.kubernetes ? [`${part}.${description.kubernetes}.svc`] : []),
+    ...(description.kubernetes ? namesInKubernetes(site, part) : []),
     ...(part === 'exchange' ? [publicNameOf(site)] : []),
   ];
   const files = {
@@ -108,6 +108,15 @@ ${site.isCluster ? clusterConfig(site, part, host) : ''}`,
   };
 }
 
+function namesInKubernetes({ description, secrets }: Installation, part: NatsPart): string[] {
+  const service = `${part}.${description.kubernetes}.svc`;
+  const outside = part === 'exchange' ? description.outside?.exchange : undefined;
+  // Certificates that the operator provides don't need the optional names. `kubectl port-forward` uses localhost.
+  const isProvided = secrets.has('ca.crt') && !secrets.has('ca.key');
+  const optional = [`${service}.cluster.local`, 'localhost', '127.0.0.1'];
+  return [service, ...(outside ? [outside.address] : []), ...(isProvided ? [] : optional)];
+}
+
 function clusterConfig(site: Installation, part: NatsPart, host: string): string {
   const [dir, port] = [configDir(part), site.ports[`${part}Routes`]];
   const password = site.secrets.get(`${part}-routes`);
@@ -116,7 +125,9 @@ function clusterConfig(site: Installation, part: NatsPart, host: string): string
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
   const clientPings = part === 'nats' ? SERVER_PINGS : EXCHANGE_PINGS;
   const routePings = SERVER_PINGS.replaceAll(/^(?=.)/gmu, '  ');
-  return `${clientPings}cluster {
+  // By default, a server takes up to two minutes to drop its clients, which is longer than a pod may take to stop.
+  const lameDuck = site.description.kubernetes ? 'lame_duck_grace_period: 3s\nlame_duck_duration: 30s\n' : '';
+  return `${lameDuck}${clientPings}cluster {
   name: "${part === 'nats' ? 'colonnade' : part}"
   port: ${port}
 ${advertise}  no_advertise: true

@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs';
 import path from 'node:path';
-import { LIMITS, mergerAclRules } from '@colonnade/contracts';
+import { BRIDGE_ALIVE_KEY, LIMITS, mergerAclRules } from '@colonnade/contracts';
 import { serverSettings } from '@colonnade/embedded/servers';
 import { certificate } from '../certificates.ts';
 import { hostsOf, type Installation, type Instance, imageOf, stateDir } from '../installation.ts';
@@ -40,7 +40,7 @@ function tlsFiles({ secrets }: Installation, instance: Instance): Files {
 }
 
 /** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */
-export function redisUsers({ secrets }: Installation): string[] {
+export function redisUsers({ secrets, description }: Installation): string[] {
   const user = (name: string) => `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
   return [
     'user default reset off',
@@ -48,6 +48,7 @@ export function redisUsers({ secrets }: Installation): string[] {
     `${user('replica')} +psync +replconf +ping`,
     `${user('sentinel')} &__sentinel__:hello ${FAILOVER}`,
     `user pillar-merger ${mergerAclRules(secrets.get('redis-merger')).join(' ')}`,
+    ...(description.outside?.bridge ? [`${user('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
     ...mastersIn(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
   ];
 }
@@ -56,7 +57,6 @@ export function redisUsers({ secrets }: Installation): string[] {
  * Builds the files for one Redis server. Replies contain decrypted secrets, so they must never reach a disk or a log.
  */
 export function redisFiles(site: Installation, host: string): Files {
-  const [first] = hostsOf(site, 'redis');
   const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;
   const more = serverSettings(server ?? '');
   return {
@@ -82,15 +82,21 @@ proto-max-bulk-len ${LIMITS.redisBulkBytes}
 client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}
 maxmemory-clients ${LIMITS.redisClientsBytes}
 ${more.map((line) => `${line}\n`).join('')}`,
-    start: `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
+    start: redisStart(site, host),
+  };
+}
+
+/** @param chooseRole lines that may change `$role` */
+export function redisStart(site: Installation, host: string, chooseRole = ''): string {
+  const [first] = hostsOf(site, 'redis');
+  return `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
 cd ${stateDir(site, 'redis')}
 role='${host === first ? '' : `replicaof ${first} ${site.ports.redis}`}'
 [ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
-{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
+${chooseRole}{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
 mv next.conf redis.conf
 exec ${programOf(site, host)} "$PWD/redis.conf"
-`,
-  };
+`;
 }
 
 /** The files of one Sentinel. A client without a password can only ask where the servers are. */

@@ -3,6 +3,7 @@ import { filesOf } from '../../config/files.ts';
 import { hostsOf, type Installation, workloadsOf } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
 import { type Files, toYaml } from '../../text.ts';
+import { gatewayGroups } from './gateway.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { backupAccount, jobs } from './provision.ts';
 import { operatorFiles, secret } from './secrets.ts';
@@ -20,6 +21,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
   return [
     ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
     ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ...gatewayGroups(site),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['operator', [...jobs(site), rotator]],
   ];

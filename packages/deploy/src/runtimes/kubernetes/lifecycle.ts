@@ -1,13 +1,48 @@
-import { DEFAULT_PORTS, isNats, isService, type Part } from '../../parts.ts';
+// When a pod counts as ready, when it restarts, and how it stops. The scripts are in config/pod-scripts.
+import type { Installation } from '../../installation.ts';
+import { configDir, DEFAULT_PORTS, isNats, isService, type Part } from '../../parts.ts';
+import { digest, type Files } from '../../text.ts';
 
-export function probesOf(part: Part) {
-  const port = DEFAULT_PORTS[part];
-  const get = (path: string, at: number = port) => ({ httpGet: { path, port: at }, timeoutSeconds: 5 });
-  const alive = isService(part) ? get('/healthz') : { tcpSocket: { port } };
-  const serverReady = isNats(part) ? get('/healthz', DEFAULT_PORTS[`${part}Monitor`]) : alive;
+const get = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
+const run = (part: Part, script: string) => ({
+  exec: { command: ['/bin/sh', '-e', `${configDir(part)}/${script}`] },
+});
+
+/** The probes and hooks of a part's container. */
+export function lifecycleOf(site: Installation, part: Part): object {
+  const { alive, ready } = checksOf(part);
+  const preStop = preStopOf(site, part);
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
-    livenessProbe: { ...alive, failureThreshold: 6 },
-    readinessProbe: isService(part) ? get('/readyz') : serverReady,
+    // A script costs far more than a request, so it runs less often.
+    livenessProbe: { ...alive, ...('exec' in alive ? { periodSeconds: 30 } : { failureThreshold: 6 }) },
+    readinessProbe: ready,
+    ...(preStop && { lifecycle: { preStop } }),
   };
+}
+
+/** Changes whenever a part's pods must restart. Redis loads its users while it runs. */
+export function restartDigestOf(part: Part, files: Files): string {
+  const isLoadedLive = (name: string) => part === 'redis' && name.endsWith('.users.acl');
+  return digest(Object.fromEntries(Object.entries(files).filter(([name]) => !isLoadedLive(name))));
+}
+
+/** Of the servers, only MongoDB tolerates a bare TCP probe. The others log each one as a TLS error. */
+function checksOf(part: Part): { alive: object; ready: object } {
+  const port = DEFAULT_PORTS[part];
+  if (isService(part)) return { alive: get('/healthz', port), ready: get('/readyz', port) };
+  if (isNats(part)) {
+    const monitor = DEFAULT_PORTS[`${part}Monitor`];
+    return { alive: get('/', monitor), ready: get('/healthz', monitor) };
+  }
+  const probe = (script: string) => ({ ...run(part, script), timeoutSeconds: 10 });
+  return { alive: part === 'mongodb' ? { tcpSocket: { port } } : probe('alive'), ready: probe('ready') };
+}
+
+function preStopOf({ isCluster }: Installation, part: Part): object | undefined {
+  // Give proxies time to notice that the pod is terminating.
+  if (part === 'pillar-api') return { exec: { command: ['sleep', '5'] } };
+  return isCluster && (isNats(part) || part === 'redis' || part === 'sentinel')
+    ? run(part, 'stop')
+    : undefined;
 }

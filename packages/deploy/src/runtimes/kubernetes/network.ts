@@ -1,3 +1,4 @@
+import { entrancesOf, GATEWAY } from '../../config/gateway.ts';
 import { type Installation, workloadsOf } from '../../installation.ts';
 import { DEFAULT_PORTS, isNats, type Part, partOf, SERVICES, type Workload } from '../../parts.ts';
 import { type Manifest, manifest } from './manifest.ts';
@@ -9,7 +10,7 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   exchange: ['pillar-api'],
   mongodb: ['mongodb', 'pillar-api', 'pillar-merger'],
   redis: ['redis', 'sentinel', 'pillar-merger'],
-  sentinel: ['sentinel', 'pillar-merger'],
+  sentinel: ['redis', 'sentinel', 'pillar-merger'],
 };
 
 function ingestPorts({ description: { settings } }: Installation, part: Part): number[] {
@@ -27,6 +28,7 @@ export function servicePorts(site: Installation, part: Part): object[] {
 export function networkPolicy(site: Installation, name: Workload): Manifest {
   const part = partOf(name);
   const values = ['operator', ...workloadsOf(site, CLIENTS[part] ?? [])];
+  if (entrancesOf(site).some((entrance) => entrance.part === part)) values.push(GATEWAY);
   const inside = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const outside = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {

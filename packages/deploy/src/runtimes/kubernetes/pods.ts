@@ -13,7 +13,7 @@ import {
   STATE_ROOT,
   type Workload,
 } from '../../parts.ts';
-import { probesOf } from './lifecycle.ts';
+import { lifecycleOf } from './lifecycle.ts';
 import { requestsOf } from './resources.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
@@ -60,7 +60,7 @@ export const hasOwnAccount = ({ description }: Installation, part: Part): boolea
   part === 'crypto-kms' && description.root_key !== undefined;
 
 const USER = 10001;
-const POD = {
+export const POD = {
   automountServiceAccountToken: false,
   enableServiceLinks: false,
   securityContext: {
@@ -72,7 +72,7 @@ const POD = {
     seccompProfile: { type: 'RuntimeDefault' },
   },
 };
-const securityContext = {
+export const securityContext = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
@@ -84,6 +84,16 @@ const QUICK_LOOKUPS = [
 
 /** Selects the pods of a part or a job. */
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
+
+/** Spreads a workload's pods over the nodes, as far as possible. */
+export const spreadOf = (name: string): object[] => [
+  {
+    maxSkew: 1,
+    topologyKey: 'kubernetes.io/hostname',
+    whenUnsatisfiable: 'ScheduleAnyway',
+    labelSelector: selectorOf(name),
+  },
+];
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
 export function partPod(site: Installation, workload: Workload) {
@@ -106,9 +116,7 @@ exec sh -e ${dir}/start`;
       ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
-    ...probesOf(part),
-    // Give proxies time to notice that the pod is terminating.
-    ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
+    ...lifecycleOf(site, part),
     resources: { requests: requestsOf(site, part) },
     securityContext,
     volumeMounts: [
@@ -119,7 +127,6 @@ exec sh -e ${dir}/start`;
       ...tokens.map(({ mount }) => mount),
     ],
   };
-  const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
   const inMemory = ['config', 'tmp', ...(isStateless(part) ? ['state'] : [])];
   return {
     ...POD,
@@ -129,7 +136,7 @@ exec sh -e ${dir}/start`;
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
-    topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(workload) }],
+    topologySpreadConstraints: spreadOf(workload),
     containers: [container],
     volumes: [
       { name: 'secret', secret: { secretName: part, defaultMode: 0o440 } },

@@ -1,6 +1,7 @@
 import { hostsOf, type Installation, type Instance, isStateless, minimumOf } from '../../installation.ts';
 import { DEFAULT_PORTS, isService, type Part, partOf, type Workload } from '../../parts.ts';
-import { digest, type Files } from '../../text.ts';
+import type { Files } from '../../text.ts';
+import { restartDigestOf } from './lifecycle.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { networkPolicy, servicePorts } from './network.ts';
 import { podTemplate } from './pod-settings.ts';
@@ -24,9 +25,13 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
   };
   const metadata = {
     labels: selector.matchLabels,
-    annotations: { 'colonnade/files': digest(files), ...scrape },
+    annotations: { 'colonnade/files': restartDigestOf(part, files), ...scrape },
   };
-  const workload = { selector, minReadySeconds: 10, template: podTemplate(site, metadata, partPod(site, name)) };
+  const workload = {
+    selector,
+    minReadySeconds: 10,
+    template: podTemplate(site, metadata, partPod(site, name)),
+  };
   const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
   return [
     ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),

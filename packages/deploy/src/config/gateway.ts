@@ -1,0 +1,107 @@
+// The gateway is an HAProxy that takes connections from outside a Kubernetes cluster. It passes TLS through, so it
+// never sees a pillar or an event.
+import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
+import { authority } from '../certificates.ts';
+import type { Description } from '../description.ts';
+import { hostsOf, type Installation } from '../installation.ts';
+import type { Files } from '../text.ts';
+import { BRIDGE } from './redis.ts';
+
+export const GATEWAY = 'gateway';
+export const GATEWAY_DIR = '/secret';
+
+const SERVER_OF = { bridge: 'redis', exchange: 'exchange' } as const;
+
+/** An entry under `outside` in colonnade.yaml, with the server behind it. */
+export type Entrance = NonNullable<NonNullable<Description['outside']>['bridge']> & {
+  name: keyof typeof SERVER_OF;
+  part: 'redis' | 'exchange';
+  port: number;
+};
+
+export function entrancesOf({ description, ports }: Installation): Entrance[] {
+  return (['bridge', 'exchange'] as const).flatMap((name) => {
+    const [given, part] = [description.outside?.[name], SERVER_OF[name]];
+    return given ? [{ ...given, name, part, port: given.port ?? ports[part] }] : [];
+  });
+}
+
+/** The pods behind an entrance. Each has a Service of the same name, whose address outlives the pod. */
+export const podsBehind = (site: Installation, { part }: Entrance): string[] =>
+  hostsOf(site, part).map((_, index) => `${part}-${index}`);
+
+export function gatewayFiles(site: Installation): Files {
+  const hasBridge = site.description.outside?.bridge !== undefined;
+  const sections = entrancesOf(site).map(
+    (entrance) => frontend(site, entrance) + (entrance.name === 'bridge' ? bridge : exchange)(site, entrance),
+  );
+  return {
+    'ca.crt': authority(site.secrets),
+    ...(hasBridge && { 'redis-password': site.secrets.get('redis-gateway') }),
+    'haproxy.cfg': `global
+  maxconn 8192
+  nbthread 1
+  # Clients keep their connections forever, and open another if one closes.
+  hard-stop-after 1s
+defaults
+  mode tcp
+  # A deleted pod's address may drop packets, and a master waits only two seconds in all.
+  timeout connect 500ms
+  retries 3
+  option redispatch 1
+  timeout check 2s
+  timeout client 24h
+  timeout server 24h
+  option tcpka
+  clitcpka-idle 60s
+  srvtcpka-idle 2s
+  srvtcpka-intvl 2s
+  srvtcpka-cnt 3
+frontend probes
+  mode http
+  bind :${site.ports.proxy}
+${hasBridge ? '  http-request return status 503 if { path /started } { nbsrv(primary) eq 0 }\n' : ''}  http-request return status 200
+${sections.join('')}`,
+    start: `${hasBridge ? `export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"\n` : ''}# HAProxy resolves names only once, and the Services may not exist yet.
+until haproxy -c -f ${GATEWAY_DIR}/haproxy.cfg; do sleep 2; done
+exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
+`,
+  };
+}
+
+/** The ranges are checked here too, because not every cluster enforces network policies. */
+function frontend({ ports }: Installation, { name, part, allow }: Entrance): string {
+  return `frontend ${name}
+  bind :${ports[part]}
+${allow.map((range) => `  acl allowed src ${range}\n`).join('')}  tcp-request connection reject unless allowed
+`;
+}
+
+function bridge(site: Installation, entrance: Entrance): string {
+  const backend = (name: string, interval: string, expected: string): string => `backend ${name}
+  option tcp-check
+  tcp-check send "AUTH colonnade-gateway \${REDIS_PASSWORD}\\r\\nEXISTS ${BRIDGE_ALIVE_KEY}\\r\\nROLE\\r\\nQUIT\\r\\n"
+  tcp-check expect rstring ${expected}[[:space:]]+.3[[:space:]]+.6[[:space:]]+master
+  default-server check check-ssl verify required ca-file ${GATEWAY_DIR}/ca.crt verifyhost ${BRIDGE} inter ${interval} rise 1 fall 2
+${servers(site, entrance)}`;
+  return `  # A load balancer's health check sends nothing, and Redis would log it as a TLS error.
+  tcp-request inspect-delay 5s
+  tcp-request content reject unless { req.ssl_hello_type 1 }
+  # A primary that was cut off may not know that it has been replaced, so prefer the one that the mergers use.
+  use_backend primary_with_mergers if { nbsrv(primary_with_mergers) gt 0 }
+  default_backend primary
+${backend('primary_with_mergers', site.isCluster ? '500ms' : '5s', ':1')}${backend('primary', '2s', ':[01]')}`;
+}
+
+/** Any server will do, and one that is stopping refuses connections, so these need no checks. */
+function exchange(site: Installation, entrance: Entrance): string {
+  return `  default_backend exchange_servers
+backend exchange_servers
+  balance roundrobin
+${servers(site, entrance)}`;
+}
+
+const servers = (site: Installation, entrance: Entrance): string =>
+  podsBehind(site, entrance)
+    .map((pod) => `  server ${pod} ${pod}.${site.description.kubernetes}.svc:${site.ports[entrance.part]}\n`)
+    .join('');

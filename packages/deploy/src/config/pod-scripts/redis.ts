@@ -1,0 +1,142 @@
+// The scripts with which Redis and Sentinel pods start, report their state, and stop.
+import { hostsOf, type Installation } from '../../installation.ts';
+import { configDir, STATE_ROOT } from '../../parts.ts';
+import type { Files } from '../../text.ts';
+import { BRIDGE, redisStart } from '../redis.ts';
+
+const DIR = configDir('redis');
+/** The kubelet keeps this file current while the pod runs. Every Redis has the same users. */
+const MOUNTED_USERS = '/secret/0.users.acl';
+/** Long enough for the Sentinels to notice a dead primary and replace it. */
+const FAILOVER_S = 15;
+
+/** The scripts of one Redis server, and the passwords that they use. */
+export function redisScripts(site: Installation, host: string): Files {
+  const { secrets, isCluster } = site;
+  const script = (...steps: string[]): string => `. ${DIR}/functions\n${steps.join('')}`;
+  const common = {
+    'admin-password': secrets.get('redis-admin'),
+    functions: redisFunctions(site, host) + (isCluster ? sentinelFunctions(site) : ''),
+    alive: script('redis PING\n'),
+  };
+  if (!isCluster) return { ...common, ready: script(LOAD_USERS, 'redis PING | grep -x PONG\n') };
+  return {
+    ...common,
+    'sentinel-password': secrets.get('sentinel'),
+    start: script(redisStart(site, host, askForRole(site))),
+    ready: script(LOAD_USERS, REQUIRE_SYNC),
+    stop: script(HAND_OVER),
+  };
+}
+
+/** The scripts of one Sentinel, and the password that they use. */
+export function sentinelScripts(site: Installation): Files {
+  const dir = configDir('sentinel');
+  const script = (steps: string): string => `sentinel() {
+  REDISCLI_AUTH=$(cat ${dir}/sentinel-password) timeout 5 ${cliOf(site, 'sentinel')} --user colonnade-sentinel -h 127.0.0.1 "$@"
+}
+${steps}`;
+  return {
+    'sentinel-password': site.secrets.get('sentinel'),
+    alive: script('sentinel PING\n'),
+    ready: script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel)
+echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
+echo "$answer" | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
+`),
+    stop: script(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
+sleep 3
+for _ in $(seq ${FAILOVER_S}); do
+  sentinel SENTINEL MASTER ${BRIDGE} | grep -q failover_in_progress || exit 0
+  sleep 1
+done
+`),
+  };
+}
+
+const cliOf = ({ ports }: Installation, owner: 'redis' | 'sentinel', server = owner): string =>
+  `redis-cli --tls --cacert ${configDir(owner)}/ca.crt -p ${ports[server]}`;
+
+const redisFunctions = (site: Installation, host: string): string => `me=${host}
+fail() { echo "$1"; exit 1; }
+redis() {
+  REDISCLI_AUTH=$(cat ${DIR}/admin-password) timeout 5 ${cliOf(site, 'redis')} --user colonnade-admin -h 127.0.0.1 "$@"
+}
+`;
+
+const sentinelFunctions = (site: Installation): string => `sentinels='${hostsOf(site, 'sentinel').join(' ')}'
+now() { cut -d. -f1 /proc/uptime; }
+# Prints nothing if the Sentinel is down.
+sentinel() { timeout 2 ${cliOf(site, 'redis', 'sentinel')} -h "$@" 2>/dev/null || true; }
+# Prints "EPOCH PRIMARY SENTINEL" for each Sentinel that answers, with the newest view first.
+views() {
+  {
+    for one in $sentinels; do
+      printf 'SENTINEL %s ${BRIDGE}\\n' GET-MASTER-ADDR-BY-NAME MASTER | sentinel $one |
+        sed -n "1h; /^config-epoch/ { n; G; s/\\n/ /; s/\\$/ $one/p; }" &
+    done
+    wait
+  } | sort -rn
+}
+primary() { views | sed 1q | cut -d' ' -f2; }
+`;
+
+const askForRole = ({ ports }: Installation): string => `rm -f ${DIR}/accepted
+named=$(primary)
+# A primary that died comes back empty, and the Sentinels may be replacing it already, so let them finish.
+limit=$(($(now) + ${FAILOVER_S}))
+while [ -e redis.conf ] && [ "$named" = $me ] && [ $(now) -lt $limit ]; do
+  sleep 1
+  named=$(primary)
+done
+case $named in
+  '') echo 'No Sentinel answers, so this server keeps its role.' ;;
+  $me) role= ;;
+  *) role="replicaof $named ${ports.redis}" ;;
+esac
+`;
+
+/** Skips a Secret that was rendered for another installation. */
+const LOAD_USERS = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
+cd ${DIR}
+if ! cmp -s ${MOUNTED_USERS} users.acl && grep -qxFf /secret/owner ${STATE_ROOT}/.owner; then
+  cat ${MOUNTED_USERS} >next.acl
+  answers=$({
+    grep -vxFf users.acl next.acl | sed '/^user colonnade-admin /d; s/^user/ACL SETUSER/'
+    for name in $(cut -d' ' -f2 users.acl); do grep -qF "user $name " next.acl || echo "ACL DELUSER $name"; done
+    echo PING
+  } | redis 2>&1 | grep -vxE 'OK|[01]' || true)
+  [ "$answers" = PONG ] || fail "the users could not be loaded: $answers"
+  mv next.acl users.acl
+fi
+`;
+
+const REQUIRE_SYNC = `state=$(redis ROLE | grep -xE 'master|connected') || fail 'this server is neither the primary nor in sync with it'
+[ ! -e accepted ] || exit 0
+# A new pod has a new address. Until the Sentinels have found it, they can't promote it, so no other Redis may stop.
+if [ $state = master ]; then
+  [ "$(primary)" = $me ] || fail 'the Sentinels do not name this server as the primary'
+else
+  finders=$(for one in $sentinels; do
+    sentinel $one SENTINEL REPLICAS ${BRIDGE} | sed -n '/^ip$/ { n; h; }; /^flags$/ { n; G; s/\\n/ /p; }' | grep -m1 -xF "slave $me" || true
+  done | wc -l)
+  [ $finders -ge 2 ] || fail 'the Sentinels have not found this replica yet'
+fi
+touch accepted
+`;
+
+const HAND_OVER = `redis ROLE | grep -qx master || exit 0
+# Requests that reach the new primary wait until this server exits, so don't lose time on a Sentinel that is down.
+sentinels=$(views | cut -d' ' -f3)
+limit=$(($(now) + ${FAILOVER_S}))
+answer=
+while views | grep -qF " $me "; do
+  [ $(now) -lt $limit ] || fail "this server stops while it is still the primary. The Sentinels' answer was: $answer"
+  for one in $sentinels; do
+    case $answer in OK | INPROG*) break ;; esac
+    answer=$(REDISCLI_AUTH=$(cat ${DIR}/sentinel-password); export REDISCLI_AUTH; sentinel $one --user colonnade-sentinel SENTINEL FAILOVER ${BRIDGE})
+  done
+  sleep 0.1
+done
+# Otherwise Redis would hold its clients for up to ten seconds, waiting for replicas that have left.
+redis CONFIG SET shutdown-timeout 0
+`;

@@ -1,0 +1,109 @@
+// The objects that let masters and services outside the cluster connect.
+import { isIPv4 } from 'node:net';
+import {
+  type Entrance,
+  entrancesOf,
+  GATEWAY,
+  GATEWAY_DIR,
+  gatewayFiles,
+  podsBehind,
+} from '../../config/gateway.ts';
+import { type Installation, imageOf } from '../../installation.ts';
+import { digest } from '../../text.ts';
+import { type Manifest, manifest } from './manifest.ts';
+import { podTemplate } from './pod-settings.ts';
+import { POD, securityContext, selectorOf, spreadOf } from './pods.ts';
+import { secret } from './secrets.ts';
+
+/** How long a load balancer may take to notice that a node has gained or lost its gateway. */
+const BALANCER_S = 15;
+
+/** The gateway's group of objects, if colonnade.yaml has an address under `outside`. */
+export function gatewayGroups(site: Installation): [string, Manifest[]][] {
+  const entrances = entrancesOf(site);
+  if (entrances.length === 0) return [];
+  const selector = selectorOf(GATEWAY);
+  const files = gatewayFiles(site);
+  const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': digest(files) } };
+  const template = podTemplate(site, metadata, gatewayPod(site));
+  const ingress = entrances.map(({ allow, part }) => ({
+    from: allow.map((cidr) => ({ ipBlock: { cidr } })),
+    ports: [{ port: site.ports[part] }],
+  }));
+  const all = [
+    secret(GATEWAY, files),
+    ...entrances.flatMap((entrance) => [outsideService(site, entrance), ...podServices(site, entrance)]),
+    manifest('apps/v1', 'Deployment', GATEWAY, {
+      spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: BALANCER_S, template },
+    }),
+    manifest('policy/v1', 'PodDisruptionBudget', GATEWAY, { spec: { maxUnavailable: 1, selector } }),
+    manifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY, {
+      spec: { podSelector: selector, policyTypes: ['Ingress'], ingress },
+    }),
+  ];
+  return [[GATEWAY, all]];
+}
+
+function outsideService({ ports }: Installation, entrance: Entrance): Manifest {
+  const { type, address, port, allow, annotations, part } = entrance;
+  const name = `${entrance.name}-outside`;
+  // Some load balancers refuse a Service that asks for its address both in a field and in an annotation.
+  const asksForAddress = isIPv4(address) && !Object.values(annotations ?? {}).includes(address);
+  const ofType = {
+    LoadBalancer: {
+      type,
+      loadBalancerSourceRanges: allow,
+      ...(asksForAddress && { loadBalancerIP: address }),
+    },
+    NodePort: { type },
+    ExternalIP: { externalIPs: [address] },
+  };
+  return manifest('v1', 'Service', name, {
+    metadata: { name, ...(annotations && { annotations }) },
+    spec: {
+      ...ofType[type],
+      // Otherwise a node replaces the client's address with its own, and the allowed ranges mean nothing.
+      externalTrafficPolicy: 'Local',
+      selector: selectorOf(GATEWAY).matchLabels,
+      ports: [{ port, targetPort: ports[part], ...(type === 'NodePort' && { nodePort: port }) }],
+    },
+  });
+}
+
+/** A name server may return a pod's previous address for half a minute, but a Service follows the pod at once. */
+function podServices(site: Installation, entrance: Entrance): Manifest[] {
+  return podsBehind(site, entrance).map((pod) =>
+    manifest('v1', 'Service', pod, {
+      spec: {
+        selector: { 'statefulset.kubernetes.io/pod-name': pod },
+        // The gateway checks Redis itself, and a primary must stay reachable while it hands over.
+        publishNotReadyAddresses: entrance.part === 'redis',
+        ports: [{ port: site.ports[entrance.part] }],
+      },
+    }),
+  );
+}
+
+function gatewayPod(site: Installation) {
+  const get = (path: string) => ({ httpGet: { path, port: site.ports.proxy }, timeoutSeconds: 5 });
+  const container = {
+    name: GATEWAY,
+    image: imageOf(site, 'proxy'),
+    command: ['/bin/sh', '-e', `${GATEWAY_DIR}/start`],
+    // Only a new pod must find the primary, or a failover would take every gateway out of its Service. The delay is
+    // there because HAProxy counts a server as up until its first check.
+    startupProbe: { ...get('/started'), initialDelaySeconds: 4, periodSeconds: 2, failureThreshold: 300 },
+    readinessProbe: get('/'),
+    livenessProbe: { ...get('/'), failureThreshold: 6 },
+    lifecycle: { preStop: { exec: { command: ['sleep', String(BALANCER_S)] } } },
+    resources: { requests: { cpu: site.isCluster ? '100m' : '25m', memory: '64Mi' } },
+    securityContext,
+    volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
+  };
+  return {
+    ...POD,
+    topologySpreadConstraints: spreadOf(GATEWAY),
+    containers: [container],
+    volumes: [{ name: 'files', secret: { secretName: GATEWAY, defaultMode: 0o440 } }],
+  };
+}
