@@ -3,7 +3,9 @@ import { authority } from '../../certificates.ts';
 import { filesOf } from '../../config/files.ts';
 import { hostsOf, type Installation, workloadsOf } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
-import { below, digest, type Files, toYaml } from '../../text.ts';
+import { below, type Files, toYaml } from '../../text.ts';
+import { gatewayGroups } from './gateway.ts';
+import { restartDigestOf } from './lifecycle.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { prometheusRule } from './monitoring.ts';
 import { backupAccount, provisionJob, provisionManifests } from './provision.ts';
@@ -30,6 +32,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
       [manifest('v1', 'Namespace', name, { metadata: { name, labels, annotations: NEVER_PRUNE } })],
     ],
     ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ...gatewayGroups(site),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['provision', [...provisionManifests(site), rotator]],
   ];
@@ -64,7 +67,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     ),
   );
   return [
-    partSecret(site, part, files, digest(files)),
+    partSecret(site, part, files, restartDigestOf(part, files)),
     ...workloadsOf(site, [part]).flatMap((name) => workloadManifests(site, name, files)),
   ];
 }

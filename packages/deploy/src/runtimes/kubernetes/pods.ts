@@ -13,7 +13,7 @@ import {
   STATE_ROOT,
   type Workload,
 } from '../../parts.ts';
-import { probesOf } from './lifecycle.ts';
+import { lifecycleOf } from './lifecycle.ts';
 import { requestsOf } from './resources.ts';
 import { secretNameOf } from './root-key.ts';
 import { FILES_DIGEST, FORMER_CA, startScript } from './start.ts';
@@ -63,7 +63,7 @@ export const hasOwnAccount = ({ description }: Installation, part: Part): boolea
   part === 'crypto-kms' && description.root_key !== undefined;
 
 const USER = 10001;
-const POD = {
+export const POD = {
   automountServiceAccountToken: false,
   enableServiceLinks: false,
   securityContext: {
@@ -75,7 +75,7 @@ const POD = {
     seccompProfile: { type: 'RuntimeDefault' },
   },
 };
-const securityContext = {
+export const securityContext = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
@@ -91,6 +91,16 @@ const QUICK_LOOKUPS = [
 
 /** Selects the pods of a part or a job. */
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
+
+/** Spreads a workload's pods over the nodes, as far as possible. */
+export const spreadOf = (name: string): object[] => [
+  {
+    maxSkew: 1,
+    topologyKey: 'kubernetes.io/hostname',
+    whenUnsatisfiable: 'ScheduleAnyway',
+    labelSelector: selectorOf(name),
+  },
+];
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
 export function partPod(site: Installation, workload: Workload) {
@@ -111,9 +121,7 @@ export function partPod(site: Installation, workload: Workload) {
       FILES_DIGEST,
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
-    ...probesOf(part),
-    // Give proxies time to notice that the pod is terminating.
-    ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
+    ...lifecycleOf(site, part),
     resources: { requests: requestsOf(site, part) },
     securityContext,
     // This shows in `kubectl describe` why an extra pod doesn't run.
@@ -126,7 +134,6 @@ export function partPod(site: Installation, workload: Workload) {
       ...extras.map(({ mount }) => mount),
     ],
   };
-  const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
   const inMemory = ['config', 'tmp', ...(isStateless(part) ? ['state'] : [])];
   return {
     ...POD,
@@ -136,7 +143,7 @@ export function partPod(site: Installation, workload: Workload) {
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
-    topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(workload) }],
+    topologySpreadConstraints: spreadOf(workload),
     containers: [container],
     volumes: [
       { name: 'secret', secret: { secretName: secretNameOf(site, part), defaultMode: 0o440 } },
