@@ -48,7 +48,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   const files = withKeptSecrets(site, renewed, () => {
     seedBridgeKey(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
-    if (site.isCluster) site.secrets.get('mongodb-admin');
+    if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
   writePrivate(mark, kubernetes === undefined ? IGNORE : IGNORE_SECRETS);

@@ -11,7 +11,9 @@ import { prometheusRule } from './monitoring.ts';
 import { backupAccount, provisionJob, provisionManifests } from './provision.ts';
 import { reviewOf } from './review.ts';
 import { NEVER_PRUNE } from './root-key.ts';
+import { requireSameServers } from './same-servers.ts';
 import { operatorFiles, partSecret, secret } from './secrets.ts';
+import { tlsRotatorGroups } from './tls-rotator.ts';
 import { workloadManifests } from './workloads.ts';
 
 /** The subfolder that has no secrets. */
@@ -19,6 +21,7 @@ export const GITOPS = 'gitops';
 
 /** All objects of an installation, in named groups. Creates missing secrets. */
 export function manifestsOf(site: Installation): [string, Manifest[]][] {
+  requireSameServers(site);
   const name = String(site.description.kubernetes);
   const parts = PARTS.filter((part) => hostsOf(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
@@ -35,6 +38,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
     ...gatewayGroups(site),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['provision', [...provisionManifests(site), rotator]],
+    ...tlsRotatorGroups(site),
   ];
 }
 

@@ -24,7 +24,10 @@ export function lifecycleOf(site: Installation, part: Part): object {
 /** Changes whenever a part's pods must restart. Redis loads its users while it runs. */
 export function restartDigestOf(part: Part, files: Files): string {
   const isLoadedLive = (name: string) => part === 'redis' && name.endsWith('.users.acl');
-  return digest(Object.fromEntries(Object.entries(files).filter(([name]) => !isLoadedLive(name))));
+  // Every pod of a service reads the first set. The others are for pods from 0.5.0 that restart during an upgrade.
+  const isRead = (name: string) => !isService(part) || name.startsWith('0.');
+  const read = Object.entries(files).filter(([name]) => isRead(name) && !isLoadedLive(name));
+  return digest(Object.fromEntries(read));
 }
 
 /** Of the servers, only MongoDB tolerates a bare TCP probe. The others log each one as a TLS error. */

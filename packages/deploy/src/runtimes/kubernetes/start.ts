@@ -44,7 +44,7 @@ export function startScript(site: Installation, part: Part): string {
   return [
     // Process 1 ignores signals that it has no handler for.
     "umask 077; ulimit -c 0; trap 'exit 143' TERM",
-    `pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}`,
+    `pod=${isService(part) ? '0' : `\${POD_NAME##*-}`}`,
     ...(isService(part) ? [`node -e ${quote(turn)} & wait $!`] : []),
     ...(isStateless(part) ? [] : [awaitOwnSecret(state)]),
     RESTART_ON_MATCH,
