@@ -18,7 +18,7 @@ import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
 import { OUTSIDE_CA, outsideUserOf } from './outside-mongodb.ts';
 import { HOOKS, ownFiles, ownHooks } from './own-files.ts';
-import { podRoleScript } from './pod-roles.ts';
+import { podRoleScript } from './pod-scripts/roles.ts';
 import { protectedKeyFiles, rootKeySettings } from './root-key.ts';
 import { signInSettings } from './sign-in.ts';
 

@@ -1,6 +1,6 @@
 // All pods of a service share their files, so that kubectl can add more. Each takes its role from its number.
-import { hostsOf, type Installation } from '../installation.ts';
-import type { Service } from '../parts.ts';
+import { hostsOf, type Installation } from '../../installation.ts';
+import type { Service } from '../../parts.ts';
 
 const READ_NUMBER = `number=\${POD_NAME##*-}\n`;
 

@@ -1,5 +1,5 @@
 // Fits MongoDB to its pod and node, which `deploy files` cannot see.
-import { type Installation, imageOf } from '../installation.ts';
+import { type Installation, imageOf } from '../../installation.ts';
 
 /** MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. */
 const SIZE_CACHE = `hundredths=$((\${MEMORY_REQUEST_MIB:-1024} * 50 / 1024))
