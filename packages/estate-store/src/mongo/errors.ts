@@ -75,7 +75,8 @@ export function toMongoStoreError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   const fault = unwrapBulkError(thrown);
   const { code, message } = classify(fault);
-  return new ColonnadeError(code, message, { cause: describe(fault) });
+  const cause = describe(fault);
+  return new ColonnadeError(code, message, isLoginRefused(fault) ? { cause, reason: 'not_set_up' } : { cause });
 }
 
 /** Explains a failed first connection over TLS. MongoDB hangs up on a client without a certificate, and gives no reason. */
