@@ -67,7 +67,11 @@ build --tag ${IMAGES.colonnade} "$CHECKOUT"
 podman save --output "$OUT/colonnade.tar" ${IMAGES.colonnade}`;
 
 /** Runs a script in namespaces of its own, so that no mount or process outlives it. */
-async function runWithPodman(script: string, cwd: string, variables: Record<string, string>): Promise<void> {
+export async function runWithPodman(
+  script: string,
+  cwd: string,
+  variables: Record<string, string>,
+): Promise<void> {
   const env = { ...process.env, ...variables, TOOLS: await unpackContainerTools() };
   const namespaces = ['--mount', '--ipc', '--pid', '--fork', '--kill-child', '--mount-proc'];
   await runCommand('unshare', [...namespaces, 'sh', '-ec', `${PRELUDE}\n${script}`], { cwd, env });

@@ -12,8 +12,11 @@ export const checkout = path.join(import.meta.dirname, '..', '..');
 
 export type Operator = Awaited<ReturnType<typeof createOperator>>;
 
-/** Simulates an operator who has an empty folder, a shell, nats-server and the `colonnade` CLI. */
-export async function createOperator() {
+/**
+ * Simulates an operator who has an empty folder, a shell, nats-server and the `colonnade` CLI.
+ * @param enter the words that run a command on the operator's machine, unless that is this one
+ */
+export async function createOperator(enter: readonly string[] = []) {
   const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
   const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
   const at = (name: string) => path.join(cli.dir, name);
@@ -21,8 +24,8 @@ export async function createOperator() {
   const attempt = (line: string) =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
       const child = execFile(
-        'sh',
-        ['-ec', `${prelude}\n${line}`],
+        'env',
+        [...enter, 'sh', '-ec', `${prelude}\n${line}`],
         { cwd: cli.dir, env: cli.env, maxBuffer: 2 ** 26 },
         (error, stdout, stderr) => resolve({ code: error ? error.code : 0, stdout, stderr }),
       );
@@ -30,6 +33,7 @@ export async function createOperator() {
     });
   return {
     at,
+    enter,
     attempt,
     /** Runs a shell command that must succeed, and returns its standard output. */
     async run(line: string) {

@@ -9,10 +9,11 @@ import { masterConfigOf, type Operator } from './operator.ts';
 export type Answer = { askedMs: number; atMs: number; password: string | null; errors: string[] };
 
 /** Has a real Salt request a secret every second, until `stop` is called. */
-export async function startSaltRequests(operator: Operator) {
-  const config = await masterConfigOf(operator, 'salt-east');
-  const { python, options } = await prepareSalt(operator.at('salt'), config);
-  const salt = spawn(python, [path.join(import.meta.dirname, 'salt_workers.py'), 'web-1'], {
+export async function startSaltRequests(operator: Operator, master = 'salt-east', changes: object = {}) {
+  const config = { ...(await masterConfigOf(operator, master)), ...changes };
+  const { python, options } = await prepareSalt(operator.at(`asking-${master}`), config);
+  const workers = path.join(import.meta.dirname, 'salt_workers.py');
+  const salt = spawn('env', [...operator.enter, python, workers, 'web-1'], {
     ...options,
     stdio: ['pipe', 'pipe', 'inherit'],
   });

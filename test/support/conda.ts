@@ -4,12 +4,14 @@ import { findOnPath, installOnce, runCommand, toolsCache, withProgress } from '@
 
 /** The single list of the packages and versions that the tests install from conda-forge. */
 const ENVIRONMENTS = {
+  coredns: ['coredns=1.8.4'],
   deployTools: ['docker-compose=5.5.1', 'kustomize=5.8.1'],
   kubelet: ['kubernetes-node=1.34.3'],
   kubectl: ['kubernetes-client=1.34.3'],
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
   mongodb7: ['mongodb=7.0.34'],
   mongodb8: ['mongodb=8.3.7'],
+  redis: ['redis-server=7.4.7'],
   workflowLinters: ['actionlint=1.7.12', 'shellcheck=0.11.0'],
   'python3.11': ['python=3.11'],
   'python3.14': ['python=3.14.8', 'python-gil'],

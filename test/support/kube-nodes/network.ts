@@ -7,7 +7,7 @@ import { startJanitor } from '../janitor.ts';
 const run = promisify(execFile);
 
 /** Kills whatever still runs in the namespace `$0`, and removes it along with the control groups of the same name. */
-const REMOVE_NAMESPACE = `for try in $(seq 100); do
+export const REMOVE_NAMESPACE = `for try in $(seq 100); do
   pids=$(ip netns pids "$0")
   groups=$(ls -d /sys/fs/cgroup/"$0" /sys/fs/cgroup/*/"$0")
   [ -n "$pids$groups" ] || break

@@ -1,5 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
-import { runCommand } from '@colonnade/embedded/servers';
+import { readFile } from 'node:fs/promises';
 import { type Kube, sendToKube } from '../kube.ts';
 import { startBalancer } from '../kube-nodes/balancer.ts';
 import { type Network, skipWithoutNodes, skipWithoutSystemd } from '../kube-nodes/network.ts';
@@ -8,7 +7,7 @@ import { tempDir } from '../temp.ts';
 import { waitFor } from '../wait-for.ts';
 import { buildImages } from './images.ts';
 import { type ApiServerSetup, runKubeadm } from './kubeadm.ts';
-import { bootNode, type KubeadmNode, type Site, skipWithoutCgroups } from './node.ts';
+import { addPodBridge, bootNode, type KubeadmNode, prepareSite, skipWithoutCgroups } from './node.ts';
 import { installPrograms } from './programs.ts';
 
 const LIMIT = { limitMs: 300_000, everyMs: 1000 };
@@ -47,14 +46,20 @@ export async function startKubeadm(
 ): Promise<KubeadmCluster> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('kubeadm')).path;
-  const site = await prepareSite(dir, network);
-  const first = started.use(await bootNode(site, 1));
+  const site = await prepareSite(dir, await installPrograms(), `${dir}/images`);
+  await buildImages(site.images, site.programs);
+  const boot = async (number: number) =>
+    started.use(await bootNode(site, await addPodBridge(network, number)));
+  const first = await boot(1);
   const nodes: [KubeadmNode, ...KubeadmNode[]] = [first];
-  while (nodes.length < count) nodes.push(started.use(await bootNode(site, nodes.length + 1)));
+  while (nodes.length < count) nodes.push(await boot(nodes.length + 1));
   const endpoint = network.gateway;
   const apiServers = nodes.map(({ address }) => ({ host: address, port: 6443 }));
   started.use(await startBalancer(apiServers, { host: endpoint, port: 443 }));
-  for (const node of nodes) await runKubeadm(node, { ...setup, first, endpoint });
+  // The `kubernetes` Service gets the load balancer's address, so pods reach the API without kube-proxy.
+  const services = endpoint.replace(/\d+$/u, '0/28');
+  for (const node of nodes)
+    await runKubeadm(node, { ...setup, first, endpoint: `${endpoint}:443`, services });
   const [url, caFile] = [`https://${endpoint}`, first.file('/etc/kubernetes/pki/ca.crt')];
   const callAt =
     (server: string): Kube['call'] =>
@@ -78,15 +83,6 @@ export async function startKubeadm(
     knownHosts,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
-}
-
-async function prepareSite(dir: string, network: Network): Promise<Site> {
-  const [images, key, knownHostsFile] = [`${dir}/images`, `${dir}/key`, `${dir}/known_hosts`];
-  const programs = await installPrograms();
-  await buildImages(images, programs);
-  await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
-  await writeFile(knownHostsFile, `* ${await readFile(`${key}.pub`, 'utf8')}`);
-  return { dir, network, programs, images, key, knownHostsFile };
 }
 
 /** @throws Error with the end of the kubelet's log */

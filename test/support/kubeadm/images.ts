@@ -4,7 +4,7 @@ import { runCommand } from '@colonnade/embedded/servers';
 import manifest from '../../../package.json' with { type: 'json' };
 import { buildImage } from '../image.ts';
 import { tempDir } from '../temp.ts';
-import { writeLayout } from './oci.ts';
+import { type OciImage, writeLayout } from './oci.ts';
 import type { Programs } from './programs.ts';
 
 export const REPOSITORY = 'localhost/kubernetes';
@@ -41,19 +41,24 @@ cp "$SERVERS/kube-apiserver" servers/usr/libexec
 printf '%s\\n' "$API_SERVER" >servers/usr/local/bin/kube-apiserver
 chmod +x servers/usr/local/bin/kube-apiserver`;
 
+/** Writes the layers of the control plane's image into `cwd`. The lowest one, `base`, has BusyBox and the C library. */
+export async function prepareControlPlane(cwd: string, { debian, servers }: Programs): Promise<OciImage> {
+  const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
+  await runCommand('sh', ['-ec', LAYERS], { cwd, env });
+  return {
+    names: COMPONENTS.map((name) => `${REPOSITORY}/${name}:${VERSION}`),
+    layers: [path.join(cwd, 'base'), path.join(cwd, 'servers')],
+    config: { Entrypoint: PAUSE },
+  };
+}
+
 /** Writes the images into a new folder, in the OCI layout. BusyBox replaces the Dockerfile's Debian base. */
-export async function buildImages(dir: string, { debian, servers }: Programs): Promise<void> {
+export async function buildImages(dir: string, programs: Programs): Promise<void> {
   await using work = await tempDir('layers');
   await using colonnade = await buildImage();
-  const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
-  await runCommand('sh', ['-ec', LAYERS], { cwd: work.path, env });
   const base = path.join(work.path, 'base');
   await writeLayout(dir, [
-    {
-      names: COMPONENTS.map((name) => `${REPOSITORY}/${name}:${VERSION}`),
-      layers: [base, path.join(work.path, 'servers')],
-      config: { Entrypoint: PAUSE },
-    },
+    await prepareControlPlane(work.path, programs),
     {
       names: [`docker.io/library/colonnade:${manifest.version}`],
       layers: [base, colonnade.root],

@@ -14,8 +14,14 @@ export type ApiServerSetup = {
 export type ControlPlane = ApiServerSetup & {
   /** The node that creates the cluster's keys and runs its etcd. */
   first: KubeadmNode;
-  /** The address of the load balancer. It must be the first one in its network. */
+  /** The address and port at which clients reach the API. */
   endpoint: string;
+  /** The range of the Services' addresses. */
+  services: string;
+  /** Extra flags for both the scheduler and the controller manager. */
+  controllerFlags?: Readonly<Record<string, string>>;
+  /** Extra settings for the kubelet. */
+  kubelet?: object;
 };
 
 const PKI = '/etc/kubernetes/pki';
@@ -67,7 +73,8 @@ export async function runKubeadm(node: KubeadmNode, plane: ControlPlane): Promis
     await node.sh(`kubeadm init phase ${phase} --config /etc/kubeadm/config.yaml`);
 }
 
-function configFor({ name, address }: KubeadmNode, { first, endpoint, flags }: ControlPlane): string {
+function configFor({ name, address }: KubeadmNode, plane: ControlPlane): string {
+  const { first, endpoint, services, flags, controllerFlags = {} } = plane;
   const apiVersion = 'kubeadm.k8s.io/v1beta4';
   const withArgs = (args: Record<string, string>) => ({
     extraArgs: Object.entries(args).map(([flag, value]) => ({ name: flag, value })),
@@ -85,16 +92,17 @@ function configFor({ name, address }: KubeadmNode, { first, endpoint, flags }: C
     kubernetesVersion: VERSION,
     imageRepository: REPOSITORY,
     encryptionAlgorithm: 'ECDSA-P256',
-    controlPlaneEndpoint: `${endpoint}:443`,
-    // The `kubernetes` Service gets the load balancer's address, so pods reach the API without kube-proxy.
-    networking: { serviceSubnet: `${endpoint.replace(/\d+$/u, '0')}/28` },
+    controlPlaneEndpoint: endpoint,
+    networking: { serviceSubnet: services },
     etcd: { local: { imageTag: VERSION, ...withArgs({ 'unsafe-no-fsync': 'true' }) } },
     apiServer: withArgs({
       'etcd-servers': `https://${first.address}:2379`,
       'token-auth-file': `${PKI}/tokens.csv`,
       ...flags,
     }),
-    controllerManager: withArgs({ 'flex-volume-plugin-dir': VOLUME_PLUGINS }),
+    controllerManager: withArgs({ 'flex-volume-plugin-dir': VOLUME_PLUGINS, ...controllerFlags }),
+    scheduler: withArgs(controllerFlags),
   };
-  return [init, cluster, KUBELET].map((document) => JSON.stringify(document, null, 2)).join('\n---\n');
+  const kubelet = { ...KUBELET, ...plane.kubelet };
+  return [init, cluster, kubelet].map((document) => JSON.stringify(document, null, 2)).join('\n---\n');
 }

@@ -1,7 +1,7 @@
 # Turns a simulated host into a machine that is ready for kubeadm. It runs on that host.
-#   sh node-setup.sh NAME ADDRESS FIRST_POD_ADDRESS LAST_POD_ADDRESS PAUSE_IMAGE
+#   sh node-setup.sh NAME ADDRESS CNI_PLUGIN PAUSE_IMAGE
 set -eu
-name=$1 address=$2 first=$3 last=$4 pause=$5
+name=$1 address=$2 plugin=$3 pause=$4
 hostname "$name"
 echo "$address $name" >>/etc/hosts
 touch /etc/resolv.conf
@@ -38,9 +38,7 @@ disable_hugetlb_controller = true
 cni.bin_dir = "/opt/debian/usr/lib/cni"
 END
 cat >/etc/cni/net.d/pods.conflist <<END
-{"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "ipam": {
-  "type": "host-local", "ranges": [[{"subnet": "${address%.*}.0/24", "rangeStart": "$first", "rangeEnd": "$last"}]]
-}}]}
+{"cniVersion": "1.0.0", "name": "pods", "plugins": [$plugin]}
 END
 
 service() {

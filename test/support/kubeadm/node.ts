@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { runCommand, startChild } from '@colonnade/embedded/servers';
 import type { Network } from '../kube-nodes/network.ts';
@@ -21,14 +21,41 @@ export type KubeadmNode = AsyncDisposable & {
 
 export type Site = {
   dir: string;
-  network: Network;
   programs: Programs;
-  /** The folder that `buildImages` wrote. */
+  /** A folder of images in the OCI layout. */
   images: string;
   /** The file with the private SSH key of both root and sshd. */
   key: string;
   knownHostsFile: string;
 };
+
+type NodePlace = {
+  name: string;
+  address: string;
+  /** The network namespace, which must already have the address. */
+  namespace: string;
+  /** The configuration of the CNI plugin that connects the pods. */
+  plugin: object;
+  /** Extra read-only mounts, each as a folder on this machine and its path on the node. */
+  mounts?: readonly (readonly [string, string])[];
+};
+
+/** Creates the SSH key in `dir`. */
+export async function prepareSite(dir: string, programs: Programs, images: string): Promise<Site> {
+  const [key, knownHostsFile] = [`${dir}/key`, `${dir}/known_hosts`];
+  await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  await writeFile(knownHostsFile, `* ${await readFile(`${key}.pub`, 'utf8')}`);
+  return { dir, programs, images, key, knownHostsFile };
+}
+
+/** Returns the `sh` of a running node. */
+export function shellOn(
+  { key, knownHostsFile }: Site,
+  { namespace, address }: Pick<NodePlace, 'namespace' | 'address'>,
+): KubeadmNode['sh'] {
+  const options = ['-F', 'none', '-i', key, '-oIdentityAgent=none', `-oUserKnownHostsFile=${knownHostsFile}`];
+  return (command) => runCommand('ip', ['netns', 'exec', namespace, 'ssh', ...options, address, command]);
+}
 
 /** Returns the reason that containers cannot run on a node here, or false if they can. */
 export function skipWithoutCgroups(): false | string {
@@ -37,17 +64,17 @@ export function skipWithoutCgroups(): false | string {
 }
 
 /** Boots a simulated host with containerd and the images. Its kubelet is not started yet. */
-export async function bootNode(site: Site, number: number): Promise<KubeadmNode> {
-  const { network, programs, key } = site;
-  const [name, address, namespace] = [`cp-${number}`, network.address(number), network.namespace(number)];
+export async function bootNode(site: Site, place: NodePlace): Promise<KubeadmNode> {
+  const { programs, key } = site;
+  const { name, address, namespace, plugin } = place;
   const root = path.join(site.dir, name);
   const logFile = `${root}.log`;
-  await addPodBridge(namespace, address, number);
   const mounts = [
     [programs.debian, '/opt/debian'],
     [site.images, '/opt/images'],
     [import.meta.dirname, '/opt/setup'],
     [programs.node, '/opt/kubernetes'],
+    ...(place.mounts ?? []),
   ].flat();
   const boot = ['sh', path.join(import.meta.dirname, '../host-init.sh'), root, programs.node, key, ...mounts];
   const isolated = ['ip', 'netns', 'exec', namespace, 'unshare', ...NAMESPACES, ...boot];
@@ -55,29 +82,20 @@ export async function bootNode(site: Site, number: number): Promise<KubeadmNode>
   await using started = new AsyncDisposableStack();
   const init = await startChild({ command: 'sh', args, logFile });
   started.defer(async () => void (await init.stop(120_000)));
-  const ssh = [
-    '-F',
-    'none',
-    '-i',
-    key,
-    '-o',
-    'IdentityAgent=none',
-    '-o',
-    `UserKnownHostsFile=${site.knownHostsFile}`,
-  ];
-  const sh = (command: string) => runCommand('ssh', [...ssh, address, command]);
+  const sh = shellOn(site, place);
   const limit = { limitMs: 120_000, everyMs: 250 };
   await waitFor(`sshd of ${name}`, async () => init.exit ?? (await sh('echo up')), limit);
   if (init.exit) throw new Error(`${name} did not boot: ${await readFile(logFile, 'utf8')}`);
-  const pods = [network.address(number * 40), network.address(number * 40 + 39)];
-  await sh(`sh /opt/setup/node-setup.sh ${name} ${address} ${pods.join(' ')} ${REPOSITORY}/pause:${VERSION}`);
+  const pause = `${REPOSITORY}/pause:${VERSION}`;
+  await sh(`sh /opt/setup/node-setup.sh ${name} ${address} '${JSON.stringify(plugin)}' ${pause}`);
   const kept = started.move();
   const file = (onNode: string) => path.join(root, onNode);
   return { name, address, file, sh, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 /** Lets pods join the nodes' own network, so that they need no routes, forwarding or firewall rules. */
-async function addPodBridge(namespace: string, address: string, number: number): Promise<void> {
+export async function addPodBridge(network: Network, number: number): Promise<NodePlace> {
+  const [address, namespace] = [network.address(number), network.namespace(number)];
   const steps = [
     // Without a fixed address, a bridge's MAC address changes as pods come and go.
     `link add cni0 address 02:00:00:00:00:0${number} up type bridge`,
@@ -86,4 +104,11 @@ async function addPodBridge(namespace: string, address: string, number: number):
     `address add ${address}/24 dev cni0`,
   ];
   for (const step of steps) await runCommand('ip', ['-n', namespace, ...step.split(' ')]);
+  const range = {
+    subnet: address.replace(/\d+$/u, '0/24'),
+    rangeStart: network.address(number * 40),
+    rangeEnd: network.address(number * 40 + 39),
+  };
+  const plugin = { type: 'bridge', bridge: 'cni0', ipam: { type: 'host-local', ranges: [[range]] } };
+  return { name: `cp-${number}`, address, namespace, plugin };
 }

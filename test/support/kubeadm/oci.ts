@@ -9,7 +9,7 @@ export type OciImage = {
   names: readonly string[];
   /** The folders that make up the root file system, lowest first. */
   layers: readonly string[];
-  config: { Entrypoint?: readonly string[]; WorkingDir?: string };
+  config: { Entrypoint?: readonly string[]; WorkingDir?: string; Env?: readonly string[] };
 };
 
 type Descriptor = { mediaType: string; digest: string; size: number };

@@ -1,0 +1,63 @@
+// A small client of the Kubernetes API, for the controllers that the tests supply themselves.
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+export type Labels = Readonly<Record<string, string>>;
+export type Resource = {
+  metadata: { name: string; namespace?: string; uid: string; labels?: Labels; annotations?: Labels };
+};
+
+export type Api = Disposable & {
+  /** @throws Error unless the API accepts the request */
+  send(method: string, path: string, body?: object): Promise<void>;
+  /** Returns a live copy of a collection, by UID. Calls `onChange` for one change at a time. */
+  watch<T extends Resource>(
+    path: string,
+    onChange: (one: T, type: 'ADDED' | 'MODIFIED' | 'DELETED') => unknown,
+  ): ReadonlyMap<string, T>;
+};
+
+/** Connects to the socket of `kubectl proxy`. */
+export function connectToApi(socketPath: string): Api {
+  const stopped = new AbortController();
+
+  async function open(method: string, path: string, body?: object): Promise<IncomingMessage> {
+    const headers = { 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };
+    const sent = request({ socketPath, method, path, headers, agent: false });
+    const [answer] = await once(sent.end(JSON.stringify(body)), 'response');
+    if (answer.statusCode >= 300) throw new Error(`${method} ${path}: ${await text(answer)}`);
+    return answer;
+  }
+
+  function report(error: unknown): void {
+    if (!stopped.signal.aborted) console.error(`a controller of the test cluster failed: ${error}`);
+  }
+
+  async function repeat(work: () => Promise<void>): Promise<void> {
+    while (!stopped.signal.aborted) await Promise.all([work().catch(report), sleep(1000)]);
+  }
+
+  return {
+    send: async (method, path, body) => void (await text(await open(method, path, body))),
+    watch(path, onChange) {
+      const all = new Map();
+      void repeat(async () => {
+        const events = await open('GET', `${path}?watch=1&resourceVersion=0&timeoutSeconds=86400`);
+        // Each watch begins with all the objects that exist.
+        all.clear();
+        for await (const line of createInterface(events)) {
+          const { type, object } = JSON.parse(line);
+          if (type === 'ERROR') throw new Error(object.message);
+          if (type === 'DELETED') all.delete(object.metadata.uid);
+          else all.set(object.metadata.uid, object);
+          await Promise.try(onChange, object, type).catch(report);
+        }
+      });
+      return all;
+    },
+    [Symbol.dispose]: () => stopped.abort(),
+  };
+}

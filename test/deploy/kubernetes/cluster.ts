@@ -1,0 +1,67 @@
+// A real Kubernetes cluster with one node, which lives in namespaces and cgroups of its own.
+import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { skipWithoutKubeadm } from '../../support/kubeadm/cluster.ts';
+import { shellOn } from '../../support/kubeadm/node.ts';
+import { writeLayout } from '../../support/kubeadm/oci.ts';
+import { tempDir } from '../../support/temp.ts';
+import { skipWithoutContainerTools } from '../container-tools.ts';
+import type { Build } from './image.ts';
+import { NODE_ADDRESS, type OutsideMachine, startOutsideMachine } from './network.ts';
+import { KUBECONFIG, KUBECTL, type NodeAccess, startNode } from './node.ts';
+import { VOLUMES } from './provider.ts';
+import { fullNameOf } from './stand-ins.ts';
+
+const IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
+
+export type Cluster = AsyncDisposable & {
+  dir: string;
+  /** The administrator's kubeconfig file, which works on the outside machines. */
+  kubeconfig: string;
+  /** Runs a command as root on the node, and returns its output. */
+  sh(command: string): Promise<string>;
+  addOutsideMachine(): Promise<OutsideMachine>;
+  loadImage(build: Build): Promise<void>;
+  /** Gives a loaded image a second name. */
+  tagImage(image: string, name: string): Promise<void>;
+  /** Returns the folder on this machine that holds a claim's volume. */
+  volumeOf(namespace: string, claim: string): Promise<string>;
+};
+
+/** Returns the reason that the cluster cannot run here, or false if it can. */
+export const skipWithoutCluster = async (): Promise<false | string> =>
+  skipWithoutContainerTools() || (await skipWithoutKubeadm());
+
+/** Starts a cluster, or joins the running one whose `dir` is in COLONNADE_TEST_CLUSTER. */
+export async function startCluster(): Promise<Cluster> {
+  await using started = new AsyncDisposableStack();
+  const running = process.env.COLONNADE_TEST_CLUSTER;
+  const dir = running ?? started.use(await tempDir('cluster')).path;
+  const file = path.join(dir, 'access.json');
+  if (running === undefined) await writeFile(file, JSON.stringify(await startNode(dir, started)));
+  return clusterOf(JSON.parse(await readFile(file, 'utf8')), started.move());
+}
+
+function clusterOf(node: NodeAccess, started: AsyncDisposableStack): Cluster {
+  const sh = shellOn(node, { namespace: node.namespace, address: NODE_ADDRESS });
+  return {
+    dir: node.dir,
+    kubeconfig: path.join(node.root, KUBECONFIG),
+    sh,
+    addOutsideMachine: () => startOutsideMachine(node.dir, node.namespace),
+    async loadImage({ name, layers, config }) {
+      if ((await sh(`${IMAGES} list --quiet`)).split('\n').includes(fullNameOf(name))) return;
+      const layout = await mkdtemp(path.join(node.root, 'image-'));
+      await writeLayout(layout, [{ names: [fullNameOf(name)], layers, config }]);
+      const onNode = `/${path.basename(layout)}`;
+      await sh(`tar -c -C ${onNode} oci-layout index.json blobs | ${IMAGES} import - && rm -r ${onNode}`);
+    },
+    tagImage: async (image, name) =>
+      void (await sh(`${IMAGES} tag --force ${fullNameOf(image)} ${fullNameOf(name)}`)),
+    async volumeOf(namespace, claim) {
+      const volume = await sh(`${KUBECTL} -n ${namespace} get pvc ${claim} -o jsonpath={.spec.volumeName}`);
+      return path.join(node.root, VOLUMES, volume);
+    },
+    [Symbol.asyncDispose]: () => started.disposeAsync(),
+  };
+}

@@ -1,0 +1,50 @@
+// Builds Colonnade's image in two layers, so that a change to the sources costs only seconds. Podman builds the
+// Dockerfile once around an empty release, and the real release is added on top.
+import { hash } from 'node:crypto';
+import { mkdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import type { OciImage } from '../../support/kubeadm/oci.ts';
+import { tempDir } from '../../support/temp.ts';
+import { buildBases, runWithPodman } from '../container-images.ts';
+import { IMAGE_ENV } from './stand-ins.ts';
+
+const WITHOUT_RELEASE = `podman load --input "$BASES/bases.tar"
+mkdir -p context/scripts
+echo "require('node:fs').mkdirSync(process.argv[3])" >context/scripts/release.ts
+cp "$DOCKERFILE" context
+build --tag colonnade context
+podman image inspect --format '{{json .Config}}' colonnade >"$OUT/config.json"
+cp -a "$(podman image mount colonnade)" "$OUT/root"`;
+
+const DIGEST = 'tar --create --sort=name --mtime=@0 . | openssl sha256 -r';
+
+export type Build = Omit<OciImage, 'names'> & {
+  /** The image's name, whose tag depends only on its contents. */
+  name: string;
+  /** The unpacked release, with the CLI and the Salt module. */
+  release: string;
+};
+
+/** Builds the image of a checkout. Its top layer goes into the empty folder `dir`. */
+export async function buildColonnade(checkout: string, dir: string): Promise<Build> {
+  const base = await buildWithoutRelease(path.join(checkout, 'Dockerfile'));
+  const config = { Env: IMAGE_ENV, ...JSON.parse(await readFile(path.join(base, 'config.json'), 'utf8')) };
+  const release = path.join(dir, config.WorkingDir);
+  await mkdir(path.dirname(release), { recursive: true });
+  await runCommand(process.execPath, ['scripts/release.ts', '--folder', release], { cwd: checkout });
+  const tag = hash('sha256', base + (await runCommand('sh', ['-c', DIGEST], { cwd: dir }))).slice(0, 12);
+  return { name: `colonnade:build-${tag}`, release, layers: [path.join(base, 'root'), dir], config };
+}
+
+async function buildWithoutRelease(dockerfile: string): Promise<string> {
+  const bases = await buildBases();
+  const key = hash('sha256', WITHOUT_RELEASE + bases + (await readFile(dockerfile, 'utf8'))).slice(0, 16);
+  const dir = path.join(toolsCache(process.env), `image-root-${key}`);
+  await installOnce(dir, async (partial) => {
+    console.error('colonnade: building the Dockerfile ...');
+    await using work = await tempDir('build');
+    await runWithPodman(WITHOUT_RELEASE, work.path, { BASES: bases, DOCKERFILE: dockerfile, OUT: partial });
+  });
+  return dir;
+}

@@ -1,0 +1,61 @@
+import { writeFile } from 'node:fs/promises';
+import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
+import { makeAuthority } from '../../support/certificates.ts';
+import type { Operator } from '../operator.ts';
+
+/** The Service doesn't exist yet when HAProxy starts, so HAProxy looks for it until it does. */
+const configFor = (namespace: string): string => `global
+  maxconn 200
+  nbthread 1
+resolvers cluster
+  parse-resolv-conf
+listen api
+  mode http
+  bind :8443 ssl crt /ingress/site.pem
+  option forwardfor
+  option http-server-close
+  timeout connect 5s
+  timeout client 5m
+  timeout server 5m
+  server api pillar-api.${namespace}.svc.cluster.local:8080 resolvers cluster resolve-prefer ipv4 init-addr none
+`;
+
+const manifestsFor = (address: string): string => `apiVersion: v1
+kind: Service
+metadata: {name: ingress}
+spec:
+  selector: {app: ingress}
+  externalIPs: [${address}]
+  ports: [{port: 443, targetPort: 8443}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: ingress, labels: {app: ingress}}
+spec:
+  terminationGracePeriodSeconds: 1
+  volumes: [{name: files, secret: {secretName: ingress}}]
+  containers:
+    - name: haproxy
+      image: ${PROGRAMS.proxy.image}
+      command: [haproxy, -f, /ingress/haproxy.cfg]
+      volumeMounts: [{name: files, mountPath: /ingress}]
+`;
+
+/**
+ * Serves a namespace's pillar-api as https://pillars.example, from the new namespace `NAMESPACE-ingress`. The CA's
+ * certificate goes to `ingress/ca.crt` in the operator's folder.
+ */
+export async function startIngress({ at, run }: Operator, namespace: string, address: string): Promise<void> {
+  const own = `${namespace}-ingress`;
+  await run(
+    `mkdir ingress; kubectl create namespace ${own}; kubectl label namespace ${own} colonnade/client=true`,
+  );
+  const authority = await makeAuthority(at('ingress'), 'ca');
+  const { certFile, keyFile } = await authority.issue('site', ['DNS:pillars.example']);
+  await writeFile(at('ingress/haproxy.cfg'), configFor(namespace));
+  await writeFile(at('ingress/all.yaml'), manifestsFor(address));
+  await run(`cd ingress; cat '${certFile}' '${keyFile}' >site.pem
+kubectl -n ${own} create secret generic ingress --from-file haproxy.cfg --from-file site.pem
+kubectl -n ${own} wait --for=create --timeout=2m serviceaccount/default
+kubectl -n ${own} create -f all.yaml`);
+}

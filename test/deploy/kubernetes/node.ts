@@ -1,0 +1,91 @@
+// Boots the cluster's only node, with everything that a hosted cluster would provide.
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { installDebian, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { installFromConda } from '../../support/conda.ts';
+import { runKubeadm } from '../../support/kubeadm/kubeadm.ts';
+import { bootNode, type KubeadmNode, prepareSite, type Site } from '../../support/kubeadm/node.ts';
+import { installPrograms } from '../../support/kubeadm/programs.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { connectToApi } from './api.ts';
+import { NODE_ADDRESS, POD_RANGE, SERVICE_RANGE, startNodeNetwork } from './network.ts';
+import { enforcePolicies } from './policies.ts';
+import { provideAddresses, provideVolumes } from './provider.ts';
+import { buildStandIns } from './stand-ins.ts';
+
+export const KUBECONFIG = '/etc/kubernetes/super-admin.conf';
+/** The administrator's kubectl on the node. */
+export const KUBECTL = `/opt/kubectl/kubectl --kubeconfig ${KUBECONFIG}`;
+
+const PLUGIN = {
+  type: 'ptp',
+  ipam: { type: 'host-local', ranges: [[{ subnet: POD_RANGE }]], routes: [{ dst: '0.0.0.0/0' }] },
+};
+
+const CONTROL_PLANE = {
+  endpoint: `${NODE_ADDRESS}:6443`,
+  services: SERVICE_RANGE,
+  pki: {},
+  flags: {
+    'feature-gates': 'MutatingAdmissionPolicy=true',
+    'runtime-config': 'admissionregistration.k8s.io/v1beta1=true',
+  },
+  controllerFlags: { 'leader-elect': 'false' },
+  // Measuring the pods' disk usage would only cost CPU time.
+  kubelet: { clusterDNS: [NODE_ADDRESS], localStorageCapacityIsolation: false, volumeStatsAggPeriod: '24h' },
+};
+
+/** Everything that a process needs to use a running node. */
+export type NodeAccess = Site & {
+  /** The network namespace. */
+  namespace: string;
+  /** The node's root folder on this machine. */
+  root: string;
+};
+
+/** Starts the node, with its files in `dir`. Disposing of `started` removes it. */
+export async function startNode(dir: string, started: AsyncDisposableStack): Promise<NodeAccess> {
+  const programs = await installPrograms();
+  const site = await prepareSite(dir, programs, await buildStandIns(programs));
+  const namespace = `ck${process.pid.toString(36)}`;
+  const mounts = [
+    [await installFromConda('coredns'), '/opt/coredns'],
+    [await installFromConda('kubectl'), '/opt/kubectl'],
+    [await unpackNftables(), '/opt/nftables'],
+    [import.meta.dirname, '/opt/cluster'],
+  ] as const;
+  started.use(await startNodeNetwork(namespace));
+  const place = { name: 'node', address: NODE_ADDRESS, namespace, plugin: PLUGIN, mounts };
+  const node = started.use(await bootNode(site, place));
+  await runKubeadm(node, { ...CONTROL_PLANE, first: node });
+  const isReady = `${KUBECTL} wait --for=condition=Ready node/node || { journalctl -n 4 -u kubelet; false; }`;
+  await waitFor('the node', () => node.sh(isReady), { limitMs: 300_000, everyMs: 2000 });
+  await node.sh(`sh /opt/cluster/add-ons.sh ${NODE_ADDRESS} ${POD_RANGE}`);
+  await startControllers(node, namespace, started);
+  return { ...site, namespace, root: node.file('/') };
+}
+
+async function startControllers(
+  node: KubeadmNode,
+  namespace: string,
+  started: AsyncDisposableStack,
+): Promise<void> {
+  const [socket, rules] = [node.file('/api.sock'), node.file('/policies.nft')];
+  await node.sh(`systemd-run ${KUBECTL} proxy --unix-socket /api.sock`);
+  await waitFor('kubectl proxy', () => existsSync(socket));
+  const api = started.use(connectToApi(socket));
+  const nft = path.join(await unpackNftables(), 'bin/nft');
+  provideVolumes(api, node);
+  provideAddresses(api);
+  enforcePolicies(api, async (text) => {
+    await writeFile(rules, text);
+    await runCommand('ip', ['netns', 'exec', namespace, nft, '--file', rules]);
+  });
+}
+
+async function unpackNftables(): Promise<string> {
+  const dir = path.join(toolsCache(process.env), `nftables-debian-${process.arch}`);
+  await installOnce(dir, (partial) => installDebian('nft', ['nftables'], partial, process.env));
+  return dir;
+}

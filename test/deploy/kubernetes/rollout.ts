@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { type WaitOptions, waitFor } from '../../support/wait-for.ts';
+import type { Operator } from '../operator.ts';
+
+export const PATIENTLY: WaitOptions = { limitMs: 420_000, everyMs: 3000 };
+
+const EXPLAIN = `kubectl get pods
+kubectl events --types Warning | tail -n 15
+for pod in $(kubectl get pods --no-headers | awk '$2 ~ /^0/ { print $1 }'); do
+  kubectl logs --prefix --all-containers --tail 6 $pod | cut -c -400
+done`;
+
+type Workload = {
+  metadata: { name: string; generation: number };
+  spec: { replicas: number };
+  status: {
+    observedGeneration?: number;
+    replicas?: number;
+    updatedReplicas?: number;
+    readyReplicas?: number;
+  };
+};
+
+const isRolledOut = ({ metadata, spec, status }: Workload): boolean =>
+  status.observedGeneration === metadata.generation &&
+  [status.replicas, status.updatedReplicas, status.readyReplicas].every(
+    (count = 0) => count === spec.replicas,
+  );
+
+/**
+ * Waits until all the pods of every Deployment and StatefulSet are up to date and ready.
+ * @throws Error with the pods, the warnings, and the logs of the pods that are not ready
+ */
+export async function untilRolledOut({ run, attempt }: Operator): Promise<void> {
+  async function check(): Promise<boolean> {
+    const all: Workload[] = JSON.parse(await run('kubectl get deployments,statefulsets -o json')).items;
+    const waiting = all.filter((one) => !isRolledOut(one)).map(({ metadata }) => metadata.name);
+    assert.deepEqual(waiting, []);
+    return all.length > 0;
+  }
+  await waitFor('the rollouts', check, PATIENTLY).catch(async (cause) => {
+    throw new Error(`the pods did not become ready:\n${(await attempt(EXPLAIN)).stdout}`, { cause });
+  });
+}

@@ -1,0 +1,77 @@
+// Requests from a real Salt on a site's outside machine.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import type { TestContext } from 'node:test';
+import { waitFor } from '../../support/wait-for.ts';
+import { type Answer, startSaltRequests } from '../salt-requests.ts';
+import type { Site } from './site.ts';
+
+/** Salt counts as steady once this many requests in a row have succeeded. */
+const STEADY = 5;
+
+/** `outageSeconds` is the longest time from a request that failed to the next good answer. */
+type Figures = { asked: number; failed: number; outageSeconds: number };
+
+const startSalt = (site: Site, master?: string) =>
+  startSaltRequests(site, master, { module_dirs: [path.join(site.release, 'infra/salt/colonnade_salt')] });
+
+/** Asks for the pillar `password`. */
+export async function askSalt(site: Site, master?: string): Promise<Answer> {
+  const salt = await startSalt(site, master);
+  await salt.stop();
+  return salt.answers.at(-1) ?? assert.fail('Salt gave no answer');
+}
+
+/** Runs `work` while Salt requests the secret every second. Salt must be steady before and after it. */
+export async function underSalt(
+  site: Site,
+  t: Pick<TestContext, 'diagnostic'>,
+  work: () => Promise<unknown>,
+): Promise<Figures> {
+  const { answers, stop } = await startSalt(site);
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(stop);
+  await untilSteady(answers);
+  const first = answers.length;
+  try {
+    await work();
+    await untilSteady(answers);
+    await stop();
+  } finally {
+    for (const line of summarize(answers.slice(first))) t.diagnostic(line);
+  }
+  return figuresOf(answers.slice(first));
+}
+
+async function untilSteady(answers: readonly Answer[]): Promise<void> {
+  const first = answers.length;
+  function isSteady(): boolean {
+    const latest = answers.slice(first).slice(-STEADY);
+    for (const { password, errors } of latest) assert.ok(password, String(errors));
+    return latest.length === STEADY;
+  }
+  await waitFor('steady answers for Salt', isSteady, { limitMs: 180_000 });
+}
+
+function figuresOf(answers: readonly Answer[]): Figures {
+  const failures = answers.filter(({ password }) => password === null);
+  const outagesMs = failures.map(({ askedMs, atMs }) => {
+    const recovery = answers.find((one) => one.askedMs > askedMs && one.password !== null);
+    return (recovery?.atMs ?? atMs) - askedMs;
+  });
+  return {
+    asked: answers.length,
+    failed: failures.length,
+    outageSeconds: Math.ceil(Math.max(0, ...outagesMs) / 1000),
+  };
+}
+
+function summarize(answers: readonly Answer[]): string[] {
+  const { asked, failed, outageSeconds } = figuresOf(answers);
+  return [
+    `${failed} of Salt's ${asked} requests failed, and the longest outage was ${outageSeconds} s`,
+    ...answers
+      .filter(({ password }) => password === null)
+      .map(({ askedMs, errors }) => `${new Date(askedMs).toISOString()} ${errors}`),
+  ];
+}

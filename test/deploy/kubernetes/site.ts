@@ -1,0 +1,138 @@
+// An installation in the test cluster, and its operator on a machine outside the cluster.
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { installFromConda } from '../../support/conda.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { installRelease } from '../../upgrade/release.ts';
+import { checkout, createOperator, type Operator } from '../operator.ts';
+import type { Cluster } from './cluster.ts';
+import { buildColonnade } from './image.ts';
+import { startIngress } from './ingress.ts';
+import type { OutsideMachine } from './network.ts';
+import { ADDRESS_LABEL } from './provider.ts';
+import { PATIENTLY, untilRolledOut } from './rollout.ts';
+
+/** The value of the secret pillar `password` that `install` creates. */
+export const PASSWORD = 's3cret';
+
+const STREAMS = { audit_mib: 64, events_mib: 64, hook_history_mib: 16, shared_files_mib: 16 };
+
+/** `release` is the folder with the CLI and the Salt module that belong to the image. */
+type Version = { image: string; release: string };
+
+export type Site = Operator &
+  Version &
+  Pick<OutsideMachine, 'address' | 'range' | 'stranger'> & {
+    /** This is also kubectl's default namespace. */
+    namespace: string;
+    url: string;
+    /** Switches the CLI, the Salt module and `image` to a released commit, or else back to the checkout. */
+    useRelease(commit?: string): Promise<void>;
+    /** Writes colonnade.yaml. */
+    describeAs(changes?: object): Promise<void>;
+    /** Writes and applies the manifests, and waits for the rollouts. */
+    apply(): Promise<void>;
+    untilReady(): Promise<void>;
+    /** Repeats a command until it succeeds, and returns its output. */
+    until(line: string): Promise<string>;
+    login(): Promise<void>;
+    /** Installs with the master `salt-east`, logs in, and stores `PASSWORD`. */
+    install(changes?: object): Promise<void>;
+    /** Lets the outside machine resolve and reach the Redis and Sentinel pods, which masters need without `outside`. */
+    reachPods(): Promise<void>;
+  };
+
+/** Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace. */
+export async function openSite(cluster: Cluster, namespace: string, commit?: string): Promise<Site> {
+  await using started = new AsyncDisposableStack();
+  const machine = started.use(await cluster.addOutsideMachine());
+  const { address, range, stranger } = machine;
+  const operator = started.use(await createOperator(machine.enter));
+  const version = await loadVersion(cluster, operator, commit);
+  await createNamespace(cluster, operator, namespace, address);
+  started.defer(() => deleteNamespace(operator, namespace));
+  await startIngress(operator, namespace, address);
+  const kept = started.move();
+  const site: Site = {
+    ...operator,
+    ...version,
+    namespace,
+    address,
+    range,
+    stranger,
+    url: 'https://pillars.example',
+    useRelease: async (other) => void Object.assign(site, await loadVersion(cluster, operator, other)),
+    describeAs: (changes) =>
+      site.describe({
+        kubernetes: namespace,
+        image: site.image,
+        url: site.url,
+        streams: STREAMS,
+        ...changes,
+      }),
+    apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.untilReady),
+    untilReady: () => untilRolledOut(operator),
+    until: async (line) => (await waitFor(line, async () => ({ out: await site.run(line) }), PATIENTLY)).out,
+    login: async () => void (await site.until(`colonnade login --url ${site.url} <secrets/admin-token`)),
+    install: (changes) => install(site, changes),
+    reachPods: () => reachPods(operator, machine),
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+  return site;
+}
+
+async function loadVersion(cluster: Cluster, { at }: Operator, commit?: string): Promise<Version> {
+  const sources = commit === undefined ? checkout : await installRelease(commit);
+  const build = await buildColonnade(sources, await mkdtemp(at('image-')));
+  await cluster.loadImage(build);
+  await writeFile(
+    at('colonnade.cjs'),
+    `require(${JSON.stringify(path.join(build.release, 'lib/colonnade.cjs'))});\n`,
+  );
+  return { image: build.name, release: build.release };
+}
+
+async function createNamespace(
+  cluster: Cluster,
+  { at, run }: Operator,
+  name: string,
+  address: string,
+): Promise<void> {
+  const kubectl = await installFromConda('kubectl');
+  await writeFile(
+    at('cli.env'),
+    `export PATH='${kubectl}':$PATH NODE_EXTRA_CA_CERTS='${at('ingress/ca.crt')}'\n`,
+  );
+  await run(`install -D -m 600 '${cluster.kubeconfig}' .kube/config
+kubectl config set-context --current --namespace ${name}
+kubectl create namespace ${name} --save-config
+kubectl label namespace ${name} ${ADDRESS_LABEL}=${address}`);
+}
+
+/** Nothing in the namespace is needed again, so its pods get no time to hand over. */
+async function deleteNamespace({ run }: Operator, name: string): Promise<void> {
+  const remove = `kubectl delete namespace ${name} ${name}-ingress --ignore-not-found`;
+  await run(
+    `${remove} --wait=false; kubectl -n ${name} delete pods --all --now --wait=false; ${remove} --timeout=5m`,
+  );
+}
+
+async function install(site: Site, changes?: object): Promise<void> {
+  await site.describeAs(changes);
+  await site.run('colonnade deploy files out; colonnade deploy master salt-east');
+  await site.apply();
+  await site.login();
+  await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+}
+
+async function reachPods({ run }: Operator, machine: OutsideMachine): Promise<void> {
+  await machine.joinPodNetwork();
+  await run(`kubectl apply -f - <<END
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: outside-machine}
+spec:
+  podSelector: {matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [redis, sentinel]}]}
+  ingress: [{from: [{ipBlock: {cidr: ${machine.range}}}]}]
+END`);
+}

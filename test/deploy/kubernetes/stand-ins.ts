@@ -1,0 +1,69 @@
+// Builds the servers' images under their official names, because the tests use no container registry.
+import { hash } from 'node:crypto';
+import path from 'node:path';
+import { findNatsServer, installOnce, toolsCache } from '@colonnade/embedded/servers';
+import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
+import { installFromConda } from '../../support/conda.ts';
+import { prepareControlPlane } from '../../support/kubeadm/images.ts';
+import { writeLayout } from '../../support/kubeadm/oci.ts';
+import type { Programs } from '../../support/kubeadm/programs.ts';
+import { tempDir } from '../../support/temp.ts';
+import { buildBases, runWithPodman } from '../container-images.ts';
+
+/** Each image gets only programs that the official one has too. */
+const LAYERS = `podman load --input "$BASES/bases.tar"
+cp -a "$(podman image mount debian:bookworm-slim)" debian
+install -D "$NATS" nats/usr/local/bin/nats-server
+
+from_conda() {
+  install -D -t "$1/usr/local/bin" "$2/$3"
+  for library in $(ldd "$2/$3" | grep -o "$2/[^ ]*"); do install -D -t "$1/usr/local/lib" "$library"; done
+}
+from_conda redis "$REDIS" redis-server
+from_conda redis "$REDIS" redis-cli
+from_conda mongodb "$MONGODB" mongod
+from_conda mongodb "$MONGODB" openssl
+
+podman load --input "$BASES/servers.tar"
+servers=$(podman image mount localhost/servers:test)
+install -D -t proxy/usr/local/sbin "$servers/usr/sbin/haproxy"
+mount --bind /dev "$servers/dev"
+for library in $(chroot "$servers" ldd /usr/sbin/haproxy | sed -n 's|.*=> \\([^ ]*\\).*|\\1|p'); do
+  install -D "$servers$library" "proxy/usr$library"
+done`;
+
+const IMAGES = [
+  { name: PROGRAMS.nats.image, layers: ['base', 'nats'] },
+  { name: PROGRAMS.redis.image, layers: ['debian', 'redis'] },
+  { name: PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
+  { name: PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
+];
+
+export const IMAGE_ENV = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
+
+/** Returns the name by which containerd knows an image that names no registry. */
+export const fullNameOf = (image: string): string => `docker.io/library/${image}`;
+
+/** Builds the images of the servers and the control plane once, and returns their folder in the tools cache. */
+export async function buildStandIns(programs: Programs): Promise<string> {
+  const sources = {
+    BASES: await buildBases(),
+    NATS: (await findNatsServer({ report: console.error })).path,
+    REDIS: await installFromConda('redis'),
+    MONGODB: await installFromConda('mongodb7'),
+  };
+  const key = hash('sha256', JSON.stringify([LAYERS, IMAGES, sources, programs])).slice(0, 16);
+  const dir = path.join(toolsCache(process.env), `cluster-images-${key}`);
+  await installOnce(dir, async (partial) => {
+    console.error("colonnade: building the cluster's images ...");
+    await using work = await tempDir('stand-ins');
+    await runWithPodman(LAYERS, work.path, sources);
+    const servers = IMAGES.map(({ name, layers }) => ({
+      names: [fullNameOf(name)],
+      layers: layers.map((layer) => path.join(work.path, layer)),
+      config: { Env: IMAGE_ENV },
+    }));
+    await writeLayout(partial, [await prepareControlPlane(work.path, programs), ...servers]);
+  });
+  return dir;
+}
