@@ -36,7 +36,7 @@ export type Site = Operator &
     /** Repeats a command until it succeeds, and returns its output. */
     until(line: string): Promise<string>;
     login(): Promise<void>;
-    /** Installs with the master `salt-east`, logs in, and stores `PASSWORD`. */
+    /** Installs, logs in, stores `PASSWORD` and adds the master `salt-east`, whose user may reach Redis a little later. */
     install(changes?: object): Promise<void>;
     /** Lets the outside machine resolve and reach the Redis and Sentinel pods, which masters need without `outside`. */
     reachPods(): Promise<void>;
@@ -119,10 +119,11 @@ async function deleteNamespace({ run }: Operator, name: string): Promise<void> {
 
 async function install(site: Site, changes?: object): Promise<void> {
   await site.describeAs(changes);
-  await site.run('colonnade deploy files out; colonnade deploy master salt-east');
   await site.apply();
   await site.login();
   await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+  await site.run('colonnade deploy master salt-east');
+  await site.apply();
 }
 
 async function reachPods({ run }: Operator, machine: OutsideMachine): Promise<void> {
