@@ -3,6 +3,12 @@ import type { Installation } from '../../installation.ts';
 import { configDir, DEFAULT_PORTS, isNats, isService, type Part } from '../../parts.ts';
 import { digest, type Files } from '../../text.ts';
 
+/**
+ * Name servers usually keep a pod's previous address this long. Some clients can't reach the new pod until then, so the
+ * next one must not stop.
+ */
+const DNS_TTL_S = 30;
+
 const get = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
 const run = (part: Part, script: string) => ({
   exec: { command: ['/bin/sh', '-e', `${configDir(part)}/${script}`] },
@@ -16,7 +22,7 @@ export function lifecycleOf(site: Installation, part: Part): object {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     // A script costs far more than a request, so it runs less often.
     livenessProbe: { ...alive, ...('exec' in alive ? { periodSeconds: 30 } : { failureThreshold: 6 }) },
-    readinessProbe: ready,
+    readinessProbe: { ...ready, ...(site.isCluster && !isService(part) && { initialDelaySeconds: DNS_TTL_S }) },
     ...(preStop && { lifecycle: { preStop } }),
   };
 }

@@ -1,0 +1,124 @@
+// Each test reports how many of Salt's requests failed. On a quiet machine, only the kills should fail any.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { waitFor } from '../../support/wait-for.ts';
+import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
+import { PATIENTLY } from './rollout.ts';
+import { askSalt, underSalt } from './salt.ts';
+import { openSite, PASSWORD, type Site } from './site.ts';
+
+/** The parts that a request for a pillar depends on. */
+const ON_PATH = ['redis', 'mongodb', 'nats', 'gateway', 'pillar-merger', 'crypto-kms', 'sentinel'];
+
+const IS_PRIMARY: Record<string, string> = {
+  redis: `kubectl exec $pod -- sh -c '. /etc/colonnade/redis/functions; redis ROLE' | grep -qx master`,
+  mongodb: `kubectl logs $pod | grep 'Replica set state transition' | tail -n 1 | grep -q '"newState":"PRIMARY"'`,
+};
+
+/** NATS greets a client in plain text, and then expects TLS. */
+const GREET_EXCHANGE = `const socket = net.connect({ host: 'exchange.example', port: 4223, localAddress: process.argv[1] });
+setTimeout(() => process.exit(1), 5000);
+socket.once('data', () => tls.connect({ socket, servername: 'exchange.example', ca: fs.readFileSync('secrets/ca.crt') }, () => process.exit(0)));`;
+
+describe('Salt outside a Kubernetes cluster', { skip: await skipWithoutCluster(), timeout: 2_700_000 }, () => {
+  const started = new AsyncDisposableStack();
+  let cluster: Cluster;
+  let site: Site;
+
+  const description = () => ({
+    exchange: true,
+    outside: {
+      bridge: { address: 'bridge.example', allow: [site.range] },
+      exchange: { address: 'exchange.example', allow: [site.range] },
+    },
+  });
+  const greetExchange = (from = '') => `${process.execPath} -e "${GREET_EXCHANGE}" ${from}`;
+  const listPods = (part: string, field: string) =>
+    `kubectl get pods -l app.kubernetes.io/name=${part} -o jsonpath='{.items[*].metadata.${field}}'`;
+
+  /** The part's primary if it has one, or else its first pod. */
+  const choosePod = (part: string): Promise<string> =>
+    site.until(`for pod in $(${listPods(part, 'name')}); do if ${IS_PRIMARY[part] ?? 'true'}; then printf $pod; exit; fi; done; false`);
+
+  async function evict(name: string): Promise<void> {
+    const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
+    await site.run(`echo '${eviction}' | kubectl create -f - --raw /api/v1/namespaces/${site.namespace}/pods/${name}/eviction`);
+  }
+
+  /** Even a forced deletion lets a pod begin to hand over, so its processes are killed first. */
+  async function kill(pod: string): Promise<void> {
+    const id = await site.run(`kubectl get pod ${pod} -o jsonpath='{.status.containerStatuses[0].containerID}'`);
+    await cluster.sh(`/opt/debian/usr/bin/ctr --namespace k8s.io tasks kill --signal KILL ${id.split('//')[1]}`);
+    await site.run(`kubectl delete pod ${pod} --now`);
+  }
+
+  before(async () => {
+    cluster = started.use(await startCluster());
+    site = started.use(await openSite(cluster, 'routine'));
+    await site.install(description());
+  });
+  after(() => started.disposeAsync());
+
+  test('the exchange admits only the allowed range', async () => {
+    await site.until(greetExchange());
+    assert.notEqual((await site.attempt(greetExchange(site.stranger))).code, 0);
+  });
+
+  test('adding a master restarts no Redis', async (t) => {
+    const earlier = await site.run(listPods('redis', 'uid'));
+    await underSalt(site, t, async () => {
+      await site.run('colonnade deploy master salt-west');
+      await site.apply();
+      await site.until(`for pod in 0 1 2; do kubectl exec redis-$pod -- grep -q salt-west /etc/colonnade/redis/users.acl; done`);
+    });
+    await waitFor('the new master', async () => (await askSalt(site, 'salt-west')).password === PASSWORD, PATIENTLY);
+    assert.equal(await site.run(listPods('redis', 'uid')), earlier);
+  });
+
+  test('the probes fill no log', async () => {
+    const logs = await site.run('for part in redis sentinel nats exchange mongodb; do kubectl logs --since 40s $part-0; done');
+    assert.doesNotMatch(logs, /(?:(?:Error accepting|TLS handshake).*?){3}/su);
+  });
+
+  test('renewing certificates, which is a rolling restart of every server', async (t) => {
+    const earlier = await site.run(listPods('redis', 'uid'));
+    await underSalt(site, t, async () => {
+      await site.run(`colonnade deploy files out $(cd secrets; printf ' --renew %s' *.svc.crt) && kubectl apply -k out`);
+      await site.untilReady();
+    });
+    assert.notEqual(await site.run(listPods('redis', 'uid')), earlier);
+    await site.until(greetExchange());
+  });
+
+  test('a rolling restart of the gateway, the mergers and crypto-kms', async (t) => {
+    await underSalt(site, t, async () => {
+      await site.run('kubectl rollout restart deployment/gateway deployment/pillar-merger statefulset/crypto-kms');
+      await site.untilReady();
+      await site.until('! kubectl get pods | grep Terminating');
+    });
+  });
+
+  test('evicting one pod of each part at once, including the primaries', async (t) => {
+    const pods = await Promise.all(ON_PATH.map(choosePod));
+    await underSalt(site, t, async () => {
+      for (const pod of pods) await evict(pod);
+      await site.until('! kubectl get pods | grep Terminating');
+      await site.untilReady();
+    });
+  });
+
+  test('an upgrade to another image', async (t) => {
+    await cluster.tagImage(site.image, 'colonnade:routine');
+    await site.describeAs({ ...description(), image: 'colonnade:routine' });
+    await underSalt(site, t, site.apply);
+  });
+
+  for (const part of ON_PATH) {
+    test(`killing ${part in IS_PRIMARY ? 'the primary' : 'a pod'} of ${part}`, async (t) => {
+      const pod = await choosePod(part);
+      await underSalt(site, t, () => kill(pod));
+    });
+  }
+
+  test('every killed pod rejoins', () => site.untilReady());
+});
