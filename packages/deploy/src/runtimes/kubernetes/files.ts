@@ -3,13 +3,17 @@ import { authority } from '../../certificates.ts';
 import { filesOf } from '../../config/files.ts';
 import { hostsOf, type Installation, workloadsOf } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
-import { below, digest, type Files, toYaml } from '../../text.ts';
+import { below, type Files, toYaml } from '../../text.ts';
+import { gatewayGroups } from './gateway.ts';
+import { restartDigestOf } from './lifecycle.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { prometheusRule } from './monitoring.ts';
 import { backupAccount, provisionJob, provisionManifests } from './provision.ts';
 import { reviewOf } from './review.ts';
 import { NEVER_PRUNE } from './root-key.ts';
+import { requireSameServers } from './same-servers.ts';
 import { operatorFiles, partSecret, secret } from './secrets.ts';
+import { tlsRotatorGroups } from './tls-rotator.ts';
 import { workloadManifests } from './workloads.ts';
 
 /** The subfolder that has no secrets. */
@@ -17,6 +21,7 @@ export const GITOPS = 'gitops';
 
 /** All objects of an installation, in named groups. Creates missing secrets. */
 export function manifestsOf(site: Installation): [string, Manifest[]][] {
+  requireSameServers(site);
   const name = String(site.description.kubernetes);
   const parts = PARTS.filter((part) => hostsOf(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
@@ -30,8 +35,10 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
       [manifest('v1', 'Namespace', name, { metadata: { name, labels, annotations: NEVER_PRUNE } })],
     ],
     ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ...gatewayGroups(site),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['provision', [...provisionManifests(site), rotator]],
+    ...tlsRotatorGroups(site),
   ];
 }
 
@@ -64,7 +71,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     ),
   );
   return [
-    partSecret(site, part, files, digest(files)),
+    partSecret(site, part, files, restartDigestOf(part, files)),
     ...workloadsOf(site, [part]).flatMap((name) => workloadManifests(site, name, files)),
   ];
 }
