@@ -60,14 +60,14 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       createSecrets: true,
     });
 
-  /** Returns the files of each Secret in an output folder, keyed by the Secret's name. */
+  /** Returns the files of each Secret in an output folder, keyed by its name without the root key's ID. */
   async function secretsIn(out: string): Promise<Record<string, Record<string, string>>> {
     const all = parseAllDocuments(await readFile(operator.at(`${out}/secrets.yaml`), 'utf8'));
     const decode = ([name, text]: [string, unknown]) => [name, atob(String(text))];
     return Object.fromEntries(
       all
         .map((document) => document.toJS())
-        .map(({ metadata, data }) => [metadata.name, Object.fromEntries(Object.entries(data).map(decode))]),
+        .map(({ metadata, data }) => [metadata.name.replace(/-[0-9a-f]{12}$/u, ''), Object.fromEntries(Object.entries(data).map(decode))]),
     );
   }
 

@@ -334,7 +334,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   assert.match(read('pillar-merger.yaml'), /minReplicas: 20\s+maxReplicas: 20$/mu);
   const secrets = parseAllDocuments(read('secrets.yaml')).map((document) => document.toJS());
   const fileOf = (name: string, file: string) =>
-    String(Buffer.from(secrets.find(({ metadata }) => metadata.name === name).data[file], 'base64'));
+    String(Buffer.from(secrets.find(({ metadata }) => metadata.name.startsWith(name)).data[file], 'base64'));
   assert.match(fileOf('crypto-kms', '3.start'), /^exec node/mu);
   assert.match(fileOf('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(

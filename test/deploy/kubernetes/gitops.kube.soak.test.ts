@@ -1,0 +1,118 @@
+// Applies files from a wrong secrets folder, and runs an installation from committed files.
+import assert from 'node:assert/strict';
+import { mkdtemp } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import { VERSION } from '@colonnade/service-kit/version';
+import { SERVICES } from '../../../packages/deploy/src/parts.ts';
+import { shIn } from '../../support/protectors.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { LAST_RELEASE } from '../../upgrade/release.ts';
+import { checkout } from '../operator.ts';
+import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
+import { buildColonnade } from './image.ts';
+import { PATIENTLY } from './rollout.ts';
+import { askSalt } from './salt.ts';
+import { openSite, PASSWORD, type Site } from './site.ts';
+
+const NEXT = '99.0.0';
+
+const untilPillar = (site: Site) =>
+  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
+
+const countCopies = async ({ run }: Site, keyFile: string) =>
+  Number(await run(`kubectl get secrets -o yaml | grep -cF ": $(tr -d '\\n' <${keyFile} | base64)" || true`));
+
+/** Applies the files of a clone that lacks the secrets folder, and waits until a MongoDB pod has refused them. */
+async function applyWrongFiles(site: Site, pod: string): Promise<void> {
+  const told = await site.run('mkdir clone; cp colonnade.yaml clone; cd clone; colonnade deploy files out 2>&1');
+  assert.match(told, /new installation/u);
+  await site.run('kubectl apply -k clone/out');
+  await site.until(`kubectl logs ${pod} | grep 'another installation'`);
+  assert.notEqual(await countCopies(site, 'secrets/root-key'), 0);
+}
+
+/** Loads this checkout's image with a higher version number, and returns its tag. */
+async function loadNextRelease(cluster: Cluster, site: Site): Promise<string> {
+  const build = await buildColonnade(checkout, await mkdtemp(site.at('next-')));
+  await shIn(build.release, `sed -i 's/"${VERSION}"/"${NEXT}"/g' package.json lib/*.js; rm -f lib/*.compiled`);
+  const name = `${build.name}-next`;
+  await cluster.loadImage({ ...build, name });
+  return name.replace('colonnade:', '');
+}
+
+describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_000 }, () => {
+  let cluster: Cluster;
+  before(async () => {
+    cluster = await startCluster();
+  });
+  after(() => cluster?.[Symbol.asyncDispose]());
+
+  test('a small installation', async (t) => {
+    await using site = await openSite(cluster, 'gitops');
+    const small = { size: 'small', outside: { bridge: { address: 'bridge.example', allow: [site.range] } } };
+    await site.install(small);
+
+    await t.test('provisions again on going back to an earlier configuration', async () => {
+      await site.describeAs({ ...small, instances: { 'pillar-merger': 3 } });
+      // Leave the mergers as they are, so that `health` misses two of them.
+      await site.run('colonnade deploy files out; kubectl apply -f out/secrets.yaml -f out/provision.yaml');
+      await site.until("colonnade health | grep 'of its 3'");
+      await site.describeAs(small);
+      await site.apply();
+      await site.until("colonnade health >health || true; grep pillar-merger health && ! grep 'of its 3' health");
+    });
+
+    await t.test('recovers from the wrong files, and from a volume that fsGroup has opened', async () => {
+      await applyWrongFiles(site, 'mongodb-0');
+      await shIn(await cluster.volumeOf(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
+      await site.apply();
+      await untilPillar(site);
+    });
+
+    await t.test('keeps no copy of a rotated root key', async () => {
+      const told = await site.run(`(cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key)
+colonnade deploy files out 2>&1`);
+      await site.apply();
+      await site.run(`${/kubectl .*/u.exec(told)?.[0]}; mv secrets/old-root-key .`);
+      await site.apply();
+      assert.equal(await countCopies(site, 'old-root-key'), 0);
+      // The wrong files have left their own key behind.
+      assert.match(await site.run('colonnade backup create saved 2>&1'), /delete secret crypto-kms-\w+$/mu);
+      await untilPillar(site);
+    });
+
+    await t.test('upgrades in order when an overlay of the committed files changes the tag', async () => {
+      const images = [{ name: 'colonnade', newTag: await loadNextRelease(cluster, site) }];
+      await site.run(`git init -q; git add out; git checkout-index --all --prefix=synced/
+echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomization.yaml
+kubectl apply -k synced`);
+      await site.untilReady();
+      const moments: string[] = [];
+      for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
+        const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
+        moments.push(await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`));
+      }
+      t.diagnostic(moments.map((one) => one.trim()).join(', '));
+      assert.deepEqual(moments, moments.toSorted());
+      await untilPillar(site);
+    });
+  });
+
+  test('an installation of the last release survives the wrong files', async () => {
+    await using site = await openSite(cluster, 'wrong-files', LAST_RELEASE);
+    await site.describeAs();
+    await site.apply();
+    await site.login();
+    await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+    const untilDecrypted = () => site.until(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
+    await site.useRelease();
+    await site.describeAs();
+    await applyWrongFiles(site, 'mongodb-2');
+    await untilDecrypted();
+    // Without their majorities, the rollouts must still get past the first pod.
+    await site.run('kubectl delete pod mongodb-1 nats-1');
+    await site.until("kubectl logs mongodb-1 | grep 'another installation'");
+    await site.apply();
+    await untilDecrypted();
+  });
+});
