@@ -24,15 +24,15 @@ function urlOf({ apiVersion, kind, metadata }: Manifest): string {
   return `${group}${scope}/${plural}/${metadata.name}?fieldManager=test&fieldValidation=Strict`;
 }
 
-test('kube-apiserver accepts the kustomization with the documented overlay, an upgrade to it, and its pods under the "restricted" policy', {
+test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upgrade to it, and its pods under the "restricted" policy', {
   skip: (await skipWithoutKube()) || skipWithoutPrograms('age'),
 }, async () => {
   await using operator = await createOperator();
   await using kube = await startKube();
   const tools = await installFromConda('deployTools');
-  const manual = await readFile(`${checkout}/docs/reference/deploy.md`, 'utf8');
+  const overlay = await readFile(`${checkout}/test/deploy/overlay-0.5.yaml`, 'utf8');
   await mkdir(operator.at('overlay'));
-  await writeFile(operator.at('overlay/kustomization.yaml'), /^resources: [^`]*/mu.exec(manual)?.[0] ?? '');
+  await writeFile(operator.at('overlay/kustomization.yaml'), overlay);
   const send = (one: Manifest) =>
     kube.call('PATCH', urlOf(one), { body: JSON.stringify(one), type: 'application/apply-patch+yaml' });
   const apply = async (one: Manifest) => {

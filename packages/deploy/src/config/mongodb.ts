@@ -2,8 +2,10 @@ import { certificate } from '../certificates.ts';
 import { addressesOf, type Installation, stateDir } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import { type Files, toYaml } from '../text.ts';
+import { startInPod } from './mongodb-in-pod.ts';
 
 const DIR = configDir('mongodb');
+const START = `exec mongod --config ${DIR}/mongod.conf`;
 /** The name of both the database and the replica set. */
 export const DATABASE = 'colonnade';
 
@@ -31,6 +33,6 @@ export function mongodbFiles(site: Installation, host: string): Files {
       storage: { dbPath: stateDir(site, 'mongodb') },
       systemLog: { quiet: true },
     }),
-    start: `exec mongod --config ${DIR}/mongod.conf\n`,
+    start: site.description.kubernetes ? startInPod(site, START) : `${START}\n`,
   };
 }

@@ -4,8 +4,8 @@ import { type Installation, imageOf } from '../../installation.ts';
 /** MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. */
 const SIZE_CACHE = `hundredths=$((\${MEMORY_REQUEST_MIB:-1024} * 50 / 1024))
 [ "$hundredths" -ge 25 ] || hundredths=25
-cache="--wiredTigerCacheSizeGB $(printf %d.%02d $((hundredths / 100)) $((hundredths % 100)))"
-! grep -qs '^[0-9]' /sys/fs/cgroup/memory.max || cache=
+gib=$(printf %d.%02d $((hundredths / 100)) $((hundredths % 100)))
+grep -qs '^[0-9]' /sys/fs/cgroup/memory.max || set -- "$@" --wiredTigerCacheSizeGB "$gib"
 `;
 
 const WARN_OF_KERNEL = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))([^0-9]|$)'; then
@@ -13,8 +13,8 @@ const WARN_OF_KERNEL = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))
 fi
 `;
 
-/** Wraps the command that starts mongod. */
-export function startInPod(site: Installation, command: string): string {
+/** The lines of `start` that come just before mongod, whose options are in `$@`. */
+export function fitScript(site: Installation): string {
   const isVersion8 = /:8\b[^/]*$/u.test(String(imageOf(site, 'mongodb')));
-  return `${isVersion8 ? WARN_OF_KERNEL : ''}${SIZE_CACHE}${command} $cache\n`;
+  return `${isVersion8 ? WARN_OF_KERNEL : ''}${SIZE_CACHE}`;
 }

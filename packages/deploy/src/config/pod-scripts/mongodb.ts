@@ -2,6 +2,7 @@ import { BSON } from 'mongodb';
 import { type Installation, stateDir } from '../../installation.ts';
 import { configDir } from '../../parts.ts';
 import type { Files } from '../../text.ts';
+import { fitScript } from './mongodb-fit.ts';
 
 const DIR = configDir('mongodb');
 const OP_MSG = 2013;
@@ -16,7 +17,7 @@ export function mongodbScripts(site: Installation): Files {
     start: `# These keep the probe's connections out of the log. Older versions refuse the second one.
 set -- --setParameter suppressNoTLSPeerCertificateWarning=true
 mongod --version | grep -q '^db version v[4-6][.]' || set -- "$@" --setParameter enableDetailedConnectionHealthMetricLogLines=false
-exec mongod --config ${DIR}/mongod.conf "$@"
+${fitScript(site)}exec mongod --config ${DIR}/mongod.conf "$@"
 `,
     ready: `# In an image without openssl, only the startup probe's check of the port applies.
 command -v openssl >/dev/null || exit 0
