@@ -37,6 +37,9 @@ const IMAGES = [
   { name: PROGRAMS.redis.image, layers: ['debian', 'redis'] },
   { name: PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
   { name: PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
+  // Release 0.5.0 uses these names.
+  { name: 'redis:7.4', layers: ['debian', 'redis'] },
+  { name: 'mongo:8.0', layers: ['debian', 'mongodb'] },
 ];
 
 export const IMAGE_ENV = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
