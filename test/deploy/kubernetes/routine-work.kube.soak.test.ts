@@ -20,7 +20,10 @@ const GREET_EXCHANGE = `const socket = net.connect({ host: 'exchange.example', p
 setTimeout(() => process.exit(1), 5000);
 socket.once('data', () => tls.connect({ socket, servername: 'exchange.example', ca: fs.readFileSync('secrets/ca.crt') }, () => process.exit(0)));`;
 
-describe('Salt outside a Kubernetes cluster', { skip: await skipWithoutCluster(), timeout: 2_700_000 }, () => {
+describe('Salt outside a Kubernetes cluster', {
+  skip: await skipWithoutCluster(),
+  timeout: 2_700_000,
+}, () => {
   const started = new AsyncDisposableStack();
   let cluster: Cluster;
   let site: Site;
@@ -38,17 +41,25 @@ describe('Salt outside a Kubernetes cluster', { skip: await skipWithoutCluster()
 
   /** The part's primary if it has one, or else its first pod. */
   const choosePod = (part: string): Promise<string> =>
-    site.until(`for pod in $(${listPods(part, 'name')}); do if ${IS_PRIMARY[part] ?? 'true'}; then printf $pod; exit; fi; done; false`);
+    site.until(
+      `for pod in $(${listPods(part, 'name')}); do if ${IS_PRIMARY[part] ?? 'true'}; then printf $pod; exit; fi; done; false`,
+    );
 
   async function evict(name: string): Promise<void> {
     const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
-    await site.run(`echo '${eviction}' | kubectl create -f - --raw /api/v1/namespaces/${site.namespace}/pods/${name}/eviction`);
+    await site.run(
+      `echo '${eviction}' | kubectl create -f - --raw /api/v1/namespaces/${site.namespace}/pods/${name}/eviction`,
+    );
   }
 
   /** Even a forced deletion lets a pod begin to hand over, so its processes are killed first. */
   async function kill(pod: string): Promise<void> {
-    const id = await site.run(`kubectl get pod ${pod} -o jsonpath='{.status.containerStatuses[0].containerID}'`);
-    await cluster.sh(`/opt/debian/usr/bin/ctr --namespace k8s.io tasks kill --signal KILL ${id.split('//')[1]}`);
+    const id = await site.run(
+      `kubectl get pod ${pod} -o jsonpath='{.status.containerStatuses[0].containerID}'`,
+    );
+    await cluster.sh(
+      `/opt/debian/usr/bin/ctr --namespace k8s.io tasks kill --signal KILL ${id.split('//')[1]}`,
+    );
     await site.run(`kubectl delete pod ${pod} --now`);
   }
 
@@ -69,21 +80,31 @@ describe('Salt outside a Kubernetes cluster', { skip: await skipWithoutCluster()
     await underSalt(site, t, async () => {
       await site.run('colonnade deploy master salt-west');
       await site.apply();
-      await site.until(`for pod in 0 1 2; do kubectl exec redis-$pod -- grep -q salt-west /etc/colonnade/redis/users.acl; done`);
+      await site.until(
+        `for pod in 0 1 2; do kubectl exec redis-$pod -- grep -q salt-west /etc/colonnade/redis/users.acl; done`,
+      );
     });
-    await waitFor('the new master', async () => (await askSalt(site, 'salt-west')).password === PASSWORD, PATIENTLY);
+    await waitFor(
+      'the new master',
+      async () => (await askSalt(site, 'salt-west')).password === PASSWORD,
+      PATIENTLY,
+    );
     assert.equal(await site.run(listPods('redis', 'uid')), earlier);
   });
 
   test('the probes fill no log', async () => {
-    const logs = await site.run('for part in redis sentinel nats exchange mongodb; do kubectl logs --since 40s $part-0; done');
+    const logs = await site.run(
+      'for part in redis sentinel nats exchange mongodb; do kubectl logs --since 40s $part-0; done',
+    );
     assert.doesNotMatch(logs, /(?:(?:Error accepting|TLS handshake).*?){3}/su);
   });
 
   test('renewing certificates, which is a rolling restart of every server', async (t) => {
     const earlier = await site.run(listPods('redis', 'uid'));
     await underSalt(site, t, async () => {
-      await site.run(`colonnade deploy files out $(cd secrets; printf ' --renew %s' *.svc.crt) && kubectl apply -k out`);
+      await site.run(
+        `colonnade deploy files out $(cd secrets; printf ' --renew %s' *.svc.crt) && kubectl apply -k out`,
+      );
       await site.untilReady();
     });
     assert.notEqual(await site.run(listPods('redis', 'uid')), earlier);
@@ -92,7 +113,9 @@ describe('Salt outside a Kubernetes cluster', { skip: await skipWithoutCluster()
 
   test('a rolling restart of the gateway, the mergers and crypto-kms', async (t) => {
     await underSalt(site, t, async () => {
-      await site.run('kubectl rollout restart deployment/gateway deployment/pillar-merger statefulset/crypto-kms');
+      await site.run(
+        'kubectl rollout restart deployment/gateway deployment/pillar-merger statefulset/crypto-kms',
+      );
       await site.untilReady();
       await site.until('! kubectl get pods | grep Terminating');
     });

@@ -12,6 +12,11 @@ export const GATEWAY_DIR = '/secret';
 
 const SERVER_OF = { bridge: 'redis', exchange: 'exchange' } as const;
 
+const READ_PASSWORD = `export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
+# A renewed password may be applied later than the manifests, so restart when it arrives.
+while sleep 5 && kill -0 $$; do [ "$(cat ${GATEWAY_DIR}/redis-password)" = "$REDIS_PASSWORD" ] || kill $$; done &
+`;
+
 /** An entry under `outside` in colonnade.yaml, with the server behind it. */
 export type Entrance = NonNullable<NonNullable<Description['outside']>['bridge']> & {
   name: keyof typeof SERVER_OF;
@@ -62,7 +67,7 @@ frontend probes
   bind :${site.ports.proxy}
 ${hasBridge ? '  http-request return status 503 if { path /started } { nbsrv(primary) eq 0 }\n' : ''}  http-request return status 200
 ${sections.join('')}`,
-    start: `${hasBridge ? `export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"\n` : ''}# HAProxy resolves names only once, and the Services may not exist yet.
+    start: `${hasBridge ? READ_PASSWORD : ''}# HAProxy resolves names only once, and the Services may not exist yet.
 until haproxy -c -f ${GATEWAY_DIR}/haproxy.cfg; do sleep 2; done
 exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
 `,

@@ -1,6 +1,7 @@
 // The scripts with which Redis and Sentinel pods start, report their state, and stop.
 import { hostsOf, type Installation } from '../../installation.ts';
-import { configDir, STATE_ROOT } from '../../parts.ts';
+import { configDir } from '../../parts.ts';
+import { HAS_OWN_SECRET } from '../../runtimes/kubernetes/start.ts';
 import type { Files } from '../../text.ts';
 import { BRIDGE, redisStart } from '../redis.ts';
 
@@ -98,7 +99,7 @@ esac
 /** Skips a Secret that was rendered for another installation. */
 const LOAD_USERS = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
 cd ${DIR}
-if ! cmp -s ${MOUNTED_USERS} users.acl && grep -qxFf /secret/owner ${STATE_ROOT}/.owner; then
+if ! cmp -s ${MOUNTED_USERS} users.acl && ${HAS_OWN_SECRET}; then
   cat ${MOUNTED_USERS} >next.acl
   answers=$({
     grep -vxFf users.acl next.acl | sed '/^user colonnade-admin /d; s/^user/ACL SETUSER/'

@@ -24,6 +24,7 @@ export function gatewayGroups(site: Installation): [string, Manifest[]][] {
   if (entrances.length === 0) return [];
   const selector = selectorOf(GATEWAY);
   const files = gatewayFiles(site);
+  const { 'redis-password': password, ...data } = files;
   const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': digest(files) } };
   const template = podTemplate(site, metadata, gatewayPod(site));
   const ingress = entrances.map(({ allow, part }) => ({
@@ -31,7 +32,8 @@ export function gatewayGroups(site: Installation): [string, Manifest[]][] {
     ports: [{ port: site.ports[part] }],
   }));
   const all = [
-    secret(GATEWAY, files),
+    secret(GATEWAY, password === undefined ? {} : { 'redis-password': password }),
+    manifest('v1', 'ConfigMap', GATEWAY, { data }),
     ...entrances.flatMap((entrance) => [outsideService(site, entrance), ...podServices(site, entrance)]),
     manifest('apps/v1', 'Deployment', GATEWAY, {
       spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: BALANCER_S, template },
@@ -100,10 +102,11 @@ function gatewayPod(site: Installation) {
     securityContext,
     volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
   };
+  const sources = [{ configMap: { name: GATEWAY } }, { secret: { name: GATEWAY } }];
   return {
     ...POD,
     topologySpreadConstraints: spreadOf(GATEWAY),
     containers: [container],
-    volumes: [{ name: 'files', secret: { secretName: GATEWAY, defaultMode: 0o440 } }],
+    volumes: [{ name: 'files', projected: { defaultMode: 0o440, sources } }],
   };
 }

@@ -22,7 +22,10 @@ export function lifecycleOf(site: Installation, part: Part): object {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     // A script costs far more than a request, so it runs less often.
     livenessProbe: { ...alive, ...('exec' in alive ? { periodSeconds: 30 } : { failureThreshold: 6 }) },
-    readinessProbe: { ...ready, ...(site.isCluster && !isService(part) && { initialDelaySeconds: DNS_TTL_S }) },
+    readinessProbe: {
+      ...ready,
+      ...(site.isCluster && !isService(part) && { initialDelaySeconds: DNS_TTL_S }),
+    },
     ...(preStop && { lifecycle: { preStop } }),
   };
 }
