@@ -1,0 +1,177 @@
+// Follows an installation in Kubernetes through the commands in docs/operate/backup.md. Each test builds on the
+// previous one.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import * as contracts from '@colonnade/contracts';
+import { BEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
+import { quote } from '../../../packages/deploy/src/text.ts';
+import { waitFor } from '../../support/wait-for.ts';
+import { signAgain } from '../operator.ts';
+import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
+import { runDoctor } from './doctor.ts';
+import { PATIENTLY } from './rollout.ts';
+import { openSite, type Site } from './site.ts';
+
+const skip = await skipWithoutCluster();
+const SMALL = { size: 'small', exchange: true };
+const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
+const HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/hook-runner/ran';
+
+describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
+  const started = new AsyncDisposableStack();
+  let cluster: Cluster;
+  let site: Site;
+  let key: string;
+
+  const replicas = () =>
+    site.run(
+      "kubectl -n pillars get deploy/pillar-api sts/audit-sink sts/hook-runner -o 'jsonpath={..spec.replicas}'",
+    );
+  async function post(token: string, where: string, body: object = {}) {
+    const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json' };
+    const request = JSON.stringify({ method: 'POST', headers, body: JSON.stringify(body) });
+    const script = `const answer = await fetch('${site.url}${where}', ${request});
+process.stdout.write(await answer.text());
+process.exitCode = answer.ok ? 0 : 1;`;
+    const text = await site.run(`"${process.execPath}" --input-type=module -e ${quote(script)}`);
+    return JSON.parse(text || '{}');
+  }
+  /** Receives and acknowledges the next event in the inbox. */
+  async function receive(): Promise<string> {
+    const [token, item] = await waitFor(
+      'an event',
+      async () => {
+        const { token } = await post(key, '/identity/token');
+        const { items } = await post(token, '/events/next', { limit: 1, wait_s: 1 });
+        return items[0] && [token, items[0]];
+      },
+      PATIENTLY,
+    );
+    await post(token, '/events/ack', { receipts: [item.receipt] });
+    return `${/(first|second|third)/u.exec(JSON.stringify(item.event))?.[1]} at ${item.receipt.split('.')[2]}`;
+  }
+
+  before(async () => {
+    cluster = started.use(await startCluster());
+    site = started.use(await openSite(cluster, 'pillars'));
+    await site.describeAs(SMALL);
+    await site.run(`mkdir -p hooks.d/pillar-changed
+printf '#!/bin/sh\\necho ran >>/var/lib/colonnade/hook-runner/ran\\n' >hooks.d/pillar-changed/10-note
+chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl apply -k out`);
+  });
+  after(() => started.disposeAsync());
+
+  test('the kustomization starts, and a subscriber gets an event', async () => {
+    await site.untilReady();
+    await site.login();
+    await site.run('colonnade service create billing');
+    // An installation's age comes from its streams, which cannot be listed while an inbox is being created.
+    const doctor = waitFor(
+      'a report with the streams',
+      async () => {
+        const report = await runDoctor(site, IN_NINE_DAYS);
+        assert.doesNotMatch(report, /^FAULT streams /mu);
+        return report;
+      },
+      PATIENTLY,
+    );
+    await site.until("colonnade subscription set billing 'pillar.*'");
+    await site.run(`colonnade service enrol billing --save billing
+printf s3cret | colonnade pillar create first --root --secret; colonnade pillar create second --root --value 2`);
+    const token = await readFile(site.at('billing/token'), 'utf8');
+    ({ key } = await post(token, '/identity/enrol', { secret: 'a'.repeat(64) }));
+    assert.equal(await receive(), 'first at 1');
+    await site.until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
+    await site.until(`${HOOK_RUNS} | grep 2`);
+    assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
+  });
+
+  test('a backup contains every stream, and the services resume afterward', async () => {
+    await site.refused(
+      'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
+      /another root key.*current-context/u,
+    );
+    await site.run('colonnade backup create monday; colonnade backup verify monday');
+    const { streams, created_at } = JSON.parse(await readFile(site.at('monday/backup.json'), 'utf8'));
+    const all = Object.entries(contracts).flatMap(([name, value]) =>
+      name.endsWith('_STREAM') ? [String(value)] : [],
+    );
+    assert.deepEqual(streams.toSorted(), [...all, 'INBOX_billing'].toSorted());
+    assert.equal(await replicas(), '1 1 1');
+    const known = "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-backup}' | base64 -d";
+    assert.equal(await site.run(known), created_at);
+    assert.equal(await site.run('kubectl -n pillars get pods -l colonnade/backup -o name'), '');
+    await site.run('colonnade pillar create later --root --value 1');
+  });
+
+  test('a test restore reports damage that checksums miss, and records only an intact backup', async () => {
+    const sql = (text: string) =>
+      `"${process.execPath}" -e "new (require('node:sqlite').DatabaseSync)('estate.db').exec(process.argv[1])" "${text}"`;
+    const damages = [
+      ['truncate -s 8192 estate.db', /the estate: the estate file is corrupt/u],
+      [sql("DELETE FROM pillars WHERE name = 'second'"), /pillars has 1 row, and the backup recorded 2/u],
+      [sql("UPDATE pillars SET name = 'moved' WHERE is_secret"), /1 cannot be decrypted: moved /u],
+      [`sed -i 's/"messages":/&9/' EVENTS.json`, /restored EVENTS has \d+ messages/u],
+      [
+        'mkdir log; tar -xzf audit-sink.tar.gz -C log; sed -i s/first/frost/ log/audit.log; tar -czf audit-sink.tar.gz -C log .; rm -r log',
+        /audit-sink\.tar\.gz: \w+ in audit\.log, line \d/u,
+      ],
+      ['tar -czf audit-sink.tar.gz -T /dev/null', /audit-sink\.tar\.gz: anchor_missing/u],
+      ['truncate -s -20 hook-runner.tar.gz', /hook-runner\.tar\.gz: tar/u],
+    ] as const;
+    await Promise.all(
+      damages.map(async ([damage, message], index) => {
+        await site.run(`cp -r monday bad${index}; cd bad${index}; ${damage}`);
+        await signAgain(site, `bad${index}`);
+        await site.refused(`colonnade backup drill bad${index}`, message);
+      }),
+    );
+    await site.refused('colonnade backup restore bad1 --verify', /failed the check of the estate/u);
+    await site.refused('colonnade backup drill monday --file other/colonnade.yaml', /not the root key/u);
+    const proven =
+      "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-proven-backup}' | base64 -d";
+    assert.equal(await site.run(proven), '');
+    const { created_at, decrypted } = JSON.parse(await site.run('colonnade backup drill monday --json'));
+    assert.equal(decrypted, 2, 'the secret and its version');
+    assert.equal(await site.run(proven), created_at);
+    await site.refused('colonnade backup drill bad1', /failed the check of the estate/u);
+    assert.equal(await site.run(proven), '', 'the same backup, damaged since');
+    await site.run('colonnade backup drill monday');
+  });
+
+  test('the services restart on their own if the CLI is killed', async () => {
+    await site.run(
+      `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
+    );
+    await waitFor('the pause', async () => (await replicas()) === '0 0 0', { ...PATIENTLY, everyMs: 100 });
+    await site.run('kill -KILL $(cat pid)');
+    await site.refused('colonnade backup create second', /another backup or restore is running/u);
+    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BEAT_FILE}`);
+    await waitFor('the services', async () => (await replicas()) === '1 1 1', PATIENTLY);
+    await site.refused('colonnade backup verify broken', /not a complete backup/u);
+  });
+
+  test('a restore into a new namespace brings back secrets, logs, hooks, and the inbox with its position', async () => {
+    await site.refused('colonnade backup restore monday --replace', /has volumes already/u);
+    const drill = started.use(await openSite(cluster, 'drill'));
+    await site.run(`cp -a monday secrets '${drill.at('')}'`);
+    await site[Symbol.asyncDispose]();
+    site = drill;
+    await site.describeAs(SMALL);
+    await site.run('colonnade backup restore monday --verify');
+    await site.login();
+    assert.match(await site.run('colonnade pillar reveal first --root'), /s3cret/u);
+    assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);
+    await site.run('colonnade pillar create third --root --value 3');
+    assert.deepEqual([await receive(), await receive()], ['second at 2', 'third at 3']);
+    await site.until(`${HOOK_RUNS} | grep -x 3`);
+    const log = `${await cluster.volumeOf('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
+    await site.until(`grep third ${log}`);
+    await site.run(`grep first ${log}; colonnade audit verify --log ${log}`);
+    const report = await runDoctor(site);
+    assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
+    assert.match(report, /^ok +backup +the last one is from/mu);
+    assert.match(report, /^ok +proven backup +the last one is from/mu);
+  });
+});
