@@ -87,6 +87,14 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
   });
 
+  test("a client's namespace reaches pillar-api, but not NATS or MongoDB", async () => {
+    const connect = (service: string, port: number) =>
+      `kubectl -n pillars-ingress exec ingress -- timeout 5 bash -c ': </dev/tcp/${service}.pillars.svc/${port}'`;
+    await site.until(connect('pillar-api', 8080));
+    await site.refused(connect('nats', 4222), /exit code 124/u);
+    await site.refused(connect('mongodb', 27017), /exit code 124/u);
+  });
+
   test('a backup contains every stream, and the services resume afterward', async () => {
     await site.refused(
       'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
