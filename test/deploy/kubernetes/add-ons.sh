@@ -58,7 +58,7 @@ spec:
         expression: >
           Object{spec: Object.spec{containers: object.spec.containers.map(one, Object.spec.containers{
             name: one.name,
-            resources: Object.spec.containers.resources{requests: {"cpu": "30m", "memory": "16Mi"}}
+            resources: Object.spec.containers.resources{requests: {"cpu": "10m", "memory": "16Mi"}}
           })}}
 ---
 apiVersion: admissionregistration.k8s.io/v1beta1
