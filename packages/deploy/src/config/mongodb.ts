@@ -2,10 +2,8 @@ import { certificate } from '../certificates.ts';
 import { addressesOf, type Installation, stateDir } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import { type Files, toYaml } from '../text.ts';
-import { startInPod } from './mongodb-in-pod.ts';
 
 const DIR = configDir('mongodb');
-const START = `exec mongod --config ${DIR}/mongod.conf`;
 /** The name of both the database and the replica set. */
 export const DATABASE = 'colonnade';
 
@@ -33,6 +31,6 @@ export function mongodbFiles(site: Installation, host: string): Files {
       storage: { dbPath: stateDir(site, 'mongodb') },
       systemLog: { quiet: true },
     }),
-    start: site.description.kubernetes ? startInPod(site, START) : `${START}\n`,
+    start: `exec mongod --config ${DIR}/mongod.conf\n`,
   };
 }
