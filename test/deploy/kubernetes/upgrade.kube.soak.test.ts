@@ -1,0 +1,108 @@
+// Upgrades an installation of release 0.5.0 by that release's manual, and then moves it to a new namespace. Each test
+// builds on the previous one.
+import assert from 'node:assert/strict';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { waitFor } from '../../support/wait-for.ts';
+import { RELEASES, unpackRelease } from '../../upgrade/release.ts';
+import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
+import { runDoctor } from './doctor.ts';
+import { PATIENTLY } from './rollout.ts';
+import { askSalt, underSalt } from './salt.ts';
+import { openSite, PASSWORD, type Site } from './site.ts';
+
+const RELEASE = RELEASES['0.5'];
+const APPLY_OVERLAY = 'colonnade deploy files out && kubectl apply -k overlay';
+const VOLUMES = "kubectl get pvc -o 'jsonpath={..volumeName}'";
+
+/** Returns the first code block under a heading in the release's manual. */
+async function readExample(page: string, heading: string): Promise<string> {
+  const text = await readFile(path.join(await unpackRelease(RELEASE), 'docs', page), 'utf8');
+  return text.split(`## ${heading}\n`)[1]?.split(/^```.*\n/mu)[1] ?? assert.fail(`no example in ${page}`);
+}
+
+async function writeOverlay({ at }: Site, text: string): Promise<void> {
+  await mkdir(at('overlay'));
+  await writeFile(at('overlay/kustomization.yaml'), text);
+}
+
+describe('an installation of 0.5.0 in Kubernetes', {
+  skip: await skipWithoutCluster(),
+  timeout: 3_000_000,
+}, () => {
+  const started = new AsyncDisposableStack();
+  let cluster: Cluster;
+  let site: Site;
+  let overlay: string;
+
+  before(async () => {
+    cluster = started.use(await startCluster());
+    site = started.use(await openSite(cluster, 'colonnade', RELEASE));
+    overlay = await readExample('reference/deploy.md', 'A Kustomize overlay');
+    // The upgrade script bypasses the overlay, so it never worked with the last patch, which sets an immutable field.
+    await writeOverlay(site, overlay.slice(0, overlay.indexOf('  # Choose the storage class')));
+    await site.describeAs({ exchange: true });
+    await site.run(`kubectl label nodes --all pool=colonnade; ${APPLY_OVERLAY}`);
+    await site.untilReady();
+    await site.login();
+    await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret
+colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVERLAY}`);
+    await site.until("colonnade subscription set billing 'pillar.*'");
+    await site.untilReady();
+    await site.reachPods();
+  });
+  after(() => started.disposeAsync());
+
+  test("that release's script upgrades it in place, while Salt asks with that release's module", async (t) => {
+    const volumes = await site.run(VOLUMES);
+    await underSalt(site, t, async () => {
+      await site.useRelease();
+      await site.describeAs({ exchange: true });
+      await site.run(await readExample('operate/upgrade.md', 'In Kubernetes'));
+      await site.untilReady();
+    });
+    const images = await site.run("kubectl get deployments,statefulsets -o 'jsonpath={..image}'");
+    assert.deepEqual(new Set(images.match(/colonnade:\S+/gu)), new Set([site.image]));
+    assert.equal(await site.run(VOLUMES), volumes);
+    assert.equal((await askSalt(site)).password, PASSWORD);
+  });
+
+  test("that release's overlay still applies", async (t) => {
+    await underSalt(site, t, () => site.run(APPLY_OVERLAY).then(site.untilReady));
+    const settings =
+      "kubectl get deployment pillar-merger -o 'jsonpath={..nodeSelector.pool} {..limits.memory}'";
+    assert.equal(await site.run(settings), 'colonnade 2Gi');
+    await site.until('colonnade health');
+  });
+
+  test('its backup restores into a new namespace, with the secret, both audit logs and every copy of a stream', async (t) => {
+    await underSalt(site, t, () => site.run('colonnade backup create monday'));
+    const moved = started.use(await openSite(cluster, 'restored'));
+    await site.run(`cp -a monday secrets '${moved.at('')}'`);
+    await site[Symbol.asyncDispose]();
+    await moved.describeAs({
+      exchange: true,
+      outside: { bridge: { address: 'bridge.example', allow: [moved.range] } },
+    });
+    // Without StatefulSets in the way, the whole overlay is accepted.
+    await writeOverlay(moved, overlay);
+    await moved.run(`${APPLY_OVERLAY} --dry-run=server; colonnade backup restore monday --verify`);
+    await moved.untilReady();
+    await moved.login();
+    await moved.run('colonnade deploy master salt-east');
+    await waitFor('the secret in Salt', async () => (await askSalt(moved)).password === PASSWORD, PATIENTLY);
+    for (const pod of [0, 1]) {
+      const log = `${await cluster.volumeOf('restored', `state-audit-sink-${pod}`)}/audit-sink/audit.log`;
+      await moved.run(`grep -q billing ${log}; colonnade audit verify --log ${log}`);
+    }
+    // The inbox is replicated in the background, and a replica of any stream can lag briefly.
+    async function hasAllCopies(): Promise<boolean> {
+      const report = await runDoctor(moved);
+      assert.match(report, /^ok +stream INBOX_billing +3 of 3 copies/mu);
+      assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
+      return true;
+    }
+    await waitFor('three copies of the inbox', hasAllCopies, PATIENTLY);
+  });
+});
