@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdtemp } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { VERSION } from '@colonnade/service-kit/version';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
+import { VERSION } from '../../../packages/service-kit/src/version.ts';
 import { shIn } from '../../support/protectors.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { LAST_RELEASE } from '../../upgrade/release.ts';
