@@ -4,7 +4,7 @@ import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import { authority } from '../certificates.ts';
 import type { Description } from '../description.ts';
 import { hostsOf, type Installation } from '../installation.ts';
-import type { Files } from '../text.ts';
+import { type Files, sha256 } from '../text.ts';
 import { BRIDGE } from './redis.ts';
 
 export const GATEWAY = 'gateway';
@@ -12,9 +12,12 @@ export const GATEWAY_DIR = '/secret';
 
 const SERVER_OF = { bridge: 'redis', exchange: 'exchange' } as const;
 
-const READ_PASSWORD = `export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
-# A renewed password may be applied later than the manifests, so restart when it arrives.
-while sleep 5 && kill -0 $$; do [ "$(cat ${GATEWAY_DIR}/redis-password)" = "$REDIS_PASSWORD" ] || kill $$; done &
+const READ_PASSWORD = `# The Secret may be applied later than the manifests. Meanwhile, the previous pods keep serving.
+until sha256sum ${GATEWAY_DIR}/redis-password | grep -qFf ${GATEWAY_DIR}/redis-password.sha256; do
+  echo "Waiting for the Secret that was written with this pod's manifest." >&2
+  sleep 5
+done
+export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
 `;
 
 /** An entry under `outside` in colonnade.yaml, with the server behind it. */
@@ -37,12 +40,13 @@ export const podsBehind = (site: Installation, { part }: Entrance): string[] =>
 
 export function gatewayFiles(site: Installation): Files {
   const hasBridge = site.description.outside?.bridge !== undefined;
+  const password = hasBridge && site.secrets.get('redis-gateway');
   const sections = entrancesOf(site).map(
     (entrance) => frontend(site, entrance) + (entrance.name === 'bridge' ? bridge : exchange)(site, entrance),
   );
   return {
     'ca.crt': authority(site.secrets),
-    ...(hasBridge && { 'redis-password': site.secrets.get('redis-gateway') }),
+    ...(password && { 'redis-password': password, 'redis-password.sha256': sha256(password) }),
     'haproxy.cfg': `global
   maxconn 8192
   nbthread 1
