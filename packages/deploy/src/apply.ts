@@ -14,6 +14,7 @@ import {
   isSameInstance,
   nameOf,
   reachable,
+  usesSqlite,
 } from './installation.ts';
 import { tryNewIssuers } from './issuers.ts';
 import { asDoctor } from './key-sign-ins.ts';
@@ -29,6 +30,7 @@ import { hasRootKey } from './root-key/keys.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
+import { checkOutsideUsers } from './servers/outside-mongodb.ts';
 import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 
@@ -150,8 +152,10 @@ export async function provision(site: Installation, mayRemove = false): Promise<
  * @throws ColonnadeError `unavailable`
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
+  // On hosts, this check is part of the preparation.
+  if (site.description.kubernetes) await retry(site, 'MongoDB', () => checkOutsideUsers(site));
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
-  if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
+  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }
 
 /** The first half of `apply`: starts the servers and creates their users, but not the streams. */
@@ -165,7 +169,7 @@ export async function startServers(
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
     await admitSpare(site, rollout.installed);
   });
-  if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
+  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
   await retry(site, 'the Sentinels', () => provisionSentinels(site));
 }

@@ -5,6 +5,7 @@ import { closest } from '@colonnade/contracts/closest';
 import { findYamlSlip } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
+import { KUBERNETES_KEYS } from './kubernetes-keys.ts';
 import { findUrlError } from './mongodb-url.ts';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
 import { findPlacementError, PLACED, zInstances } from './placement.ts';
@@ -82,6 +83,7 @@ const zFields = z.strictObject({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,62}$/u, 'must be the name of a namespace')
     .optional(),
+  ...KUBERNETES_KEYS,
   instances: zInstances.optional(),
   mongodb: z
     .string('must be the URL of a replica set')
@@ -134,8 +136,8 @@ const zDescription = zFields
     `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE} is reserved`,
   )
   .refine(
-    (d) => d.mongodb === undefined || (d.hosts?.length ?? 0) > 1,
-    '"mongodb" needs at least three "hosts": a single host uses SQLite, and Kubernetes runs its own MongoDB',
+    (d) => d.mongodb === undefined || d.hosts?.length !== 1,
+    '"mongodb" needs at least three "hosts": a single host uses SQLite',
   )
   .refine(
     (d) => d.open_files === undefined || (d.hosts && d.image),
@@ -158,12 +160,18 @@ const zDescription = zFields
     (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
     'ports: only "api" can be below 1024, and not with "image"',
   )
-  .superRefine(({ instances = {}, hosts, ports }, context) => {
+  .superRefine(({ instances = {}, hosts, ports, size }, context) => {
     for (const service of PLACED) {
-      const message = findPlacementError(service, instances, hosts, portsOf(ports));
+      const message = findPlacementError(service, instances, hosts, portsOf(ports), size === 'small');
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })
+  .superRefine((d, context) => {
+    for (const key of Object.keys(KUBERNETES_KEYS))
+      if (d.hosts && key in d)
+        context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
+  })
+  .refine((d) => !d.outside?.exchange || d.exchange, 'outside: "exchange" needs "exchange: true"')
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
 export type Description = z.infer<typeof zDescription>;

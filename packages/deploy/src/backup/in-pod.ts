@@ -1,12 +1,14 @@
-// The program that runs inside the backup and restore pods, started by `kubernetes.ts`.
+// The program that runs inside the pods for backup, restore and provisioning.
 import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
-import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/pods.ts';
+import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/kubernetes/pods.ts';
+import { keepProvisioned } from '../runtimes/kubernetes/provisioner.ts';
 import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
+import { requireEmptyDatabase } from '../servers/outside-mongodb.ts';
 import { probe } from '../servers/probe.ts';
 import { messageOf } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
@@ -53,6 +55,7 @@ async function save(dir: string): Promise<void> {
 async function load(dir: string, verify?: string): Promise<void> {
   const site = open();
   await provisionReplicaSet(site);
+  await requireEmptyDatabase(site);
   for (const one of instancesOf(site, ['nats', 'exchange']))
     await retry(site, one.host, () => probe(site, one));
   await loadEstate(site, dir);
@@ -66,6 +69,7 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   save,
   note: (moment) => noteBackup(open(), moment),
   load,
+  provision: keepProvisioned,
 };
 
 async function main([step = '', ...args]: string[]): Promise<void> {

@@ -10,17 +10,23 @@ import { type Program, readOutput, saveOutput, startProgram, startTar } from '..
 import { retry } from '../retry.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
-import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
-import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
+import { manifestsOf } from '../runtimes/kubernetes/files.ts';
+import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/kubernetes/pods.ts';
+import { recordServers } from '../runtimes/kubernetes/same-servers.ts';
+import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
+import { claimOf, workloadOf } from '../runtimes/kubernetes/workloads.ts';
 import { digest, messageOf } from '../text.ts';
-import { type Folder, foldersToRestore } from './folders.ts';
+import { type Folder, foldersToRestore, LEADS } from './folders.ts';
 import { ESTATE, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
 import { prepareOwnFiles } from './own-files.ts';
-import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
+import { kubectl, livePodsOf, type Pod, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGE = `${SCRATCH_DIR}/backup`;
+/** Prints a page or the error, because a runner that is down must not stop a backup. */
+const PRINT_PAGE =
+  'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function reachCluster(site: Installation): Promise<Source> {
@@ -40,6 +46,7 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
   return {
     check: () => readOutput(pod.start(`node ${IN_POD} check`)),
+    findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stopped = new AsyncDisposableStack();
       for (const part of workloadsOf(site, parts)) {
@@ -68,6 +75,17 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
 }
 
+/** Asks every runner, including those that kubectl has added. */
+async function findLeader(site: Installation, pod: Pod, runners: number): Promise<string | undefined> {
+  if (runners < 2) return undefined;
+  for (let number = 0; number < runners; number += 1) {
+    const host = `hook-runner-${number}.hook-runner.${site.description.kubernetes}.svc`;
+    const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
+    if (LEADS.test(await readOutput(pod.start(`node -e '${PRINT_PAGE}' ${url}`)))) return host;
+  }
+  return undefined;
+}
+
 /**
  * Installs into a namespace that has no volumes yet, using the data of a backup.
  * @throws ColonnadeError `misconfigured`, `unavailable`
@@ -88,10 +106,12 @@ export async function restoreInCluster(
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
   await prepareOwnFiles(site, dir);
-  const groups = manifestsOf(site);
+  recordServers(site);
+  // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
+  const groups = manifestsOf(site).filter(([group]) => group !== TLS_ROTATOR);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-  // Hold back the provisioning Job, which would create empty streams.
+  // Hold back the provisioning pod, which would create empty streams.
   const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
   site.say('starting the servers');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
@@ -107,6 +127,8 @@ export async function restoreInCluster(
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
   await untilReady(site, SERVICES);
   deletePlainKeys(site);
+  if (site.description.tls_rotator)
+    site.say('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
 }
 
 async function loadServers(
@@ -128,13 +150,31 @@ async function loadServers(
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
 export async function requireOwnCluster(site: Installation): Promise<void> {
-  const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
+  const inUse = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
+  const name = await kubectl(site, ['get', workloadOf('crypto-kms'), inUse]);
+  const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
-  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return;
+  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site))
+    return await warnOfUnusedKeys(site, name);
   throw new ColonnadeError(
     'misconfigured',
     `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
   );
+}
+
+async function warnOfUnusedKeys(site: Installation, inUse: string): Promise<void> {
+  try {
+    const names = await kubectl(site, ['get', 'secrets', '--output=name']);
+    const unused =
+      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== inUse) ?? [];
+    if (unused.length > 0)
+      site.say(
+        `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.description.kubernetes} delete secret ${unused.join(' ')}`,
+      );
+  } catch (thrown) {
+    // A backup does not need the right to list Secrets.
+    site.say(`warning: cannot look for unused root keys: ${messageOf(thrown)}`);
+  }
 }
 
 function reachVolume(site: Installation, folder: Folder) {
@@ -181,8 +221,10 @@ const untilStopped = (site: Installation, part: Workload) =>
 async function untilReady(site: Installation, parts: readonly Part[]): Promise<void> {
   for (const part of workloadsOf(site, parts)) {
     await retry(site, part, async () => {
-      const { status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
-      const [ready, wanted] = [status.readyReplicas ?? 0, hostsOf(site, partOf(part)).length];
+      const { spec, status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
+      const ready = status.readyReplicas ?? 0;
+      // kubectl may have scaled the service below its count in colonnade.yaml.
+      const wanted = Math.min(spec.replicas || 1, hostsOf(site, partOf(part)).length);
       if (ready < wanted)
         throw new Error(`${ready} of ${wanted} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
     });

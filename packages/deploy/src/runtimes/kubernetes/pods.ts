@@ -1,19 +1,23 @@
 import { readdirSync } from 'node:fs';
 import { bundleOf } from '@colonnade/service-kit/programs';
-import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
-import { DOCTOR_KEY } from '../config/sign-in.ts';
-import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../installation.ts';
+import { LAST_BACKUP, LAST_PROVEN } from '../../backup/manifest.ts';
+import { DOCTOR_KEY } from '../../config/sign-in.ts';
+import { type Installation, imageOf, isRetiring, isStateless } from '../../installation.ts';
 import {
   configDir,
   DEFAULT_PORTS,
   EVENTS,
-  isNats,
   isService,
   type Part,
   partOf,
   STATE_ROOT,
   type Workload,
-} from '../parts.ts';
+} from '../../parts.ts';
+import { lifecycleOf } from './lifecycle.ts';
+import { requestsOf } from './resources.ts';
+import { secretNameOf } from './root-key.ts';
+import { FILES_DIGEST, FORMER_CA, startScript } from './start.ts';
+import { PROVISION_PORT } from './upgrade-order.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -59,7 +63,7 @@ export const hasOwnAccount = ({ description }: Installation, part: Part): boolea
   part === 'crypto-kms' && description.root_key !== undefined;
 
 const USER = 10001;
-const POD = {
+export const POD = {
   automountServiceAccountToken: false,
   enableServiceLinks: false,
   securityContext: {
@@ -71,60 +75,65 @@ const POD = {
     seccompProfile: { type: 'RuntimeDefault' },
   },
 };
-const securityContext = {
+export const securityContext = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
+};
+const MEMORY_REQUEST = {
+  name: 'MEMORY_REQUEST_MIB',
+  valueFrom: { resourceFieldRef: { resource: 'requests.memory', divisor: '1Mi' } },
 };
 const QUICK_LOOKUPS = [
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '1' },
 ];
-const MEMORY: Partial<Record<Part, string>> = {
-  mongodb: '1Gi',
-  nats: '512Mi',
-  'pillar-merger': '512Mi',
-  sentinel: '32Mi',
-};
 
 /** Selects the pods of a part or a job. */
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
+
+/** Spreads a workload's pods over the nodes, as far as possible. */
+export const spreadOf = (name: string): object[] => [
+  {
+    maxSkew: 1,
+    topologyKey: 'kubernetes.io/hostname',
+    whenUnsatisfiable: 'ScheduleAnyway',
+    labelSelector: selectorOf(name),
+  },
+];
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
 export function partPod(site: Installation, workload: Workload) {
   const part = partOf(workload);
   const dir = configDir(part);
-  // Copy the files, because a mounted Secret is group-readable and the services reject that. Disable core dumps here,
-  // because they would hold decrypted secrets and a pod has no field for that limit.
-  const script = `umask 077; ulimit -c 0
-pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}
-for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done
-mkdir -p ${stateDir(site, part)}
-exec sh -e ${dir}/start`;
-  const tokens = hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : [];
+  const extras = [
+    ...(isStateless(part) ? [] : [FORMER_CA]),
+    ...(hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : []),
+  ];
   const container = {
     name: part,
     image: imageOf(site, part),
-    command: ['/bin/sh', '-ec', script],
+    command: ['/bin/sh', '-ec', startScript(site, part)],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
       ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
+      ...(part === 'mongodb' ? [MEMORY_REQUEST] : []),
+      FILES_DIGEST,
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
-    ...probesOf(part),
-    // Give proxies time to notice that the pod is terminating.
-    ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
-    resources: { requests: { cpu: isStateless(part) ? '500m' : '100m', memory: MEMORY[part] ?? '256Mi' } },
+    ...lifecycleOf(site, part),
+    resources: { requests: requestsOf(site, part) },
     securityContext,
+    // This shows in `kubectl describe` why an extra pod doesn't run.
+    ...(part === 'audit-sink' && { terminationMessagePolicy: 'FallbackToLogsOnError' }),
     volumeMounts: [
       { name: 'secret', mountPath: '/secret', readOnly: true },
       { name: 'config', mountPath: dir },
       { name: 'state', mountPath: STATE_ROOT },
       { name: 'tmp', mountPath: '/tmp' },
-      ...tokens.map(({ mount }) => mount),
+      ...extras.map(({ mount }) => mount),
     ],
   };
-  const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
   const inMemory = ['config', 'tmp', ...(isStateless(part) ? ['state'] : [])];
   return {
     ...POD,
@@ -134,31 +143,30 @@ exec sh -e ${dir}/start`;
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
-    topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(workload) }],
+    topologySpreadConstraints: spreadOf(workload),
     containers: [container],
     volumes: [
-      { name: 'secret', secret: { secretName: part, defaultMode: 0o440 } },
+      { name: 'secret', secret: { secretName: secretNameOf(site, part), defaultMode: 0o440 } },
       ...inMemory.map((name) => ({ name, emptyDir: { medium: 'Memory' } })),
-      ...tokens.map(({ volume }) => volume),
+      ...extras.map(({ volume }) => volume),
     ],
-  };
-}
-
-function probesOf(part: Part) {
-  const port = DEFAULT_PORTS[part];
-  const get = (path: string, at: number = port) => ({ httpGet: { path, port: at }, timeoutSeconds: 5 });
-  const alive = isService(part) ? get('/healthz') : { tcpSocket: { port } };
-  const serverReady = isNats(part) ? get('/healthz', DEFAULT_PORTS[`${part}Monitor`]) : alive;
-  return {
-    startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
-    livenessProbe: { ...alive, failureThreshold: 6 },
-    readinessProbe: isService(part) ? get('/readyz') : serverReady,
   };
 }
 
 /** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
 export function commandPod(site: Installation, words: readonly string[]) {
   return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
+}
+
+/** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
+export function provisionPod(site: Installation) {
+  const pod = toolPod(site, [IN_POD, 'provision'], [siteVolume(site)], [FILES_DIGEST]);
+  const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
+  return {
+    ...pod,
+    restartPolicy: 'Always',
+    containers: pod.containers.map((one) => ({ ...one, readinessProbe })),
+  };
 }
 
 /**
@@ -193,7 +201,10 @@ export function operatorSecrets(site: Installation): string[] {
 
 function siteVolume(site: Installation): Volume {
   const items = [
-    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN].map((key) => ({ key, path: `secrets/${key}` })),
+    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN, 'digest'].map((key) => ({
+      key,
+      path: `secrets/${key}`,
+    })),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
   // The Secret is optional, because the backup timestamps may be missing, and so may a secret that has not been applied
@@ -213,7 +224,7 @@ function toolPod(
     image: site.description.image,
     command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
-    resources: { requests: { cpu: '100m', memory: '256Mi' } },
+    resources: { requests: requestsOf(site, 'tool') },
     securityContext,
     volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
   };
