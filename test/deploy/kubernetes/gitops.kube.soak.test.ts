@@ -62,6 +62,22 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
       await site.until("colonnade health >health || true; grep pillar-merger health && ! grep 'of its 3' health");
     });
 
+    await t.test('upgrades in order when an overlay of the committed files changes the tag', async () => {
+      const images = [{ name: 'colonnade', newTag: await loadNextRelease(cluster, site) }];
+      await site.run(`git init -q; git add out; git checkout-index --all --prefix=synced/
+echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomization.yaml
+kubectl apply -k synced`);
+      await site.untilReady();
+      const moments: string[] = [];
+      for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
+        const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
+        moments.push(await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`));
+      }
+      t.diagnostic(moments.map((one) => one.trim()).join(', '));
+      assert.deepEqual(moments, moments.toSorted());
+      await untilPillar(site);
+    });
+
     await t.test('recovers from the wrong files, and from a volume that fsGroup has opened', async () => {
       await applyWrongFiles(site, 'mongodb-0');
       await shIn(await cluster.volumeOf(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
@@ -78,22 +94,6 @@ colonnade deploy files out 2>&1`);
       assert.equal(await countCopies(site, 'old-root-key'), 0);
       // The wrong files have left their own key behind.
       assert.match(await site.run('colonnade backup create saved 2>&1'), /delete secret crypto-kms-\w+$/mu);
-      await untilPillar(site);
-    });
-
-    await t.test('upgrades in order when an overlay of the committed files changes the tag', async () => {
-      const images = [{ name: 'colonnade', newTag: await loadNextRelease(cluster, site) }];
-      await site.run(`git init -q; git add out; git checkout-index --all --prefix=synced/
-echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomization.yaml
-kubectl apply -k synced`);
-      await site.untilReady();
-      const moments: string[] = [];
-      for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
-        const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
-        moments.push(await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`));
-      }
-      t.diagnostic(moments.map((one) => one.trim()).join(', '));
-      assert.deepEqual(moments, moments.toSorted());
       await untilPillar(site);
     });
   });

@@ -49,7 +49,7 @@ function findEarlierService({ name, version }: Process, running: readonly Proces
 export const awaitTurnProgram = (origin: string, service: string): string => `(async () => {
   const url = "${origin}/${service}/" + require("./package.json").version;
   for (let tries = 2, told; tries > 0; tries -= 1) {
-    const [status, text] = await fetch(url, { signal: AbortSignal.timeout(3000) })
+    const [status, text] = await fetch(url, { signal: AbortSignal.timeout(10000) })
       .then(async (answer) => [answer.status, await answer.text()])
       .catch((error) => [0, "Cannot ask deployment/${PROVISION} about upgrades: " + (error.cause ?? error).message]);
     if (status === 200) break;
