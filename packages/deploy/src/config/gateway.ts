@@ -88,6 +88,7 @@ ${allow.map((range) => `  acl allowed src ${range}\n`).join('')}  tcp-request co
 
 function bridge(site: Installation, entrance: Entrance): string {
   const backend = (name: string, interval: string, expected: string): string => `backend ${name}
+  timeout connect ${interval}
   option tcp-check
   tcp-check send "AUTH colonnade-gateway \${REDIS_PASSWORD}\\r\\nEXISTS ${BRIDGE_ALIVE_KEY}\\r\\nROLE\\r\\nQUIT\\r\\n"
   tcp-check expect rstring ${expected}[[:space:]]+.3[[:space:]]+.6[[:space:]]+master
@@ -99,7 +100,7 @@ ${servers(site, entrance)}`;
   # A primary that was cut off may not know that it has been replaced, so prefer the one that the mergers use.
   use_backend primary_with_mergers if { nbsrv(primary_with_mergers) gt 0 }
   default_backend primary
-${backend('primary_with_mergers', site.isCluster ? '500ms' : '5s', ':1')}${backend('primary', '2s', ':[01]')}`;
+${backend('primary_with_mergers', site.isCluster ? '500ms' : '2s', ':1')}${backend('primary', '2s', ':[01]')}`;
 }
 
 /** Any server will do, and one that is stopping refuses connections, so these need no checks. */

@@ -21,7 +21,7 @@ export function lifecycleOf(site: Installation, part: Part): object {
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     // A script costs far more than a request, so it runs less often.
-    livenessProbe: { ...alive, ...('exec' in alive ? { periodSeconds: 30 } : { failureThreshold: 6 }) },
+    livenessProbe: { ...alive, failureThreshold: 6, ...('exec' in alive && { periodSeconds: 30 }) },
     readinessProbe: {
       ...ready,
       ...(site.isCluster && !isService(part) && { initialDelaySeconds: DNS_TTL_S }),
