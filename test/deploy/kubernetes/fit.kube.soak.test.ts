@@ -89,9 +89,9 @@ colonnade deploy master salt-east`);
   });
 
   test('passes doctor', async () => {
-    await site.run('kubectl create job look --from=cronjob/doctor');
-    const end = await site.until('kubectl get job look | grep -E "Complete|Failed"');
-    assert.match(end, /Complete/u, await site.run('kubectl logs job/look'));
+    await site.until(`kubectl delete job look --ignore-not-found; kubectl create job look --from=cronjob/doctor
+kubectl wait job/look --for=jsonpath={.status.conditions[0].status}=True --timeout=5m
+kubectl logs job/look >&2; kubectl wait job/look --for=condition=Complete`);
   });
 
   test('runs tls-rotator, which `tls plan` and `tls status` can reach', async () => {
@@ -111,11 +111,12 @@ spec:
 END`);
     const forward = await quoteManual(site, /^kubectl -n colonnade port-forward [^&]*/gmu);
     const variables = await quoteManual(site, /^export COLONNADE_NATS_.*/gmu);
-    const tls = (verb: string) => site.until(withForward(forward, `${variables}\ncolonnade tls ${verb} common-tls`));
-    assert.match(await tls('plan'), /small-ingress/u);
+    const tls = (words: string) => site.until(withForward(forward, `${variables}\ncolonnade tls ${words}`));
+    // A paused object's plan is blocked, which has its own exit code.
+    assert.match(await tls('plan common-tls || [ $? = 8 ]'), /small-ingress/u);
     await site.run(`kubectl patch ingresstls common-tls --type merge -p '{"spec": {"paused": false}}'`);
     await site.until('kubectl -n small-ingress get secret ingress-tls');
-    assert.match(await tls('status'), /common-tls|Ready/u);
+    assert.match(await tls('status common-tls'), /^Ready +True/mu);
     await site.until('kubectl -n default get events | grep ingresstls/common-tls');
     await site.run('kubectl delete ingresstls common-tls');
   });
