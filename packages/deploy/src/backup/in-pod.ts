@@ -55,7 +55,7 @@ async function save(dir: string): Promise<void> {
 async function load(dir: string, verify?: string): Promise<void> {
   const site = open();
   await provisionReplicaSet(site);
-  await requireEmptyDatabase(site);
+  await retry(site, 'MongoDB', () => requireEmptyDatabase(site));
   for (const one of instancesOf(site, ['nats', 'exchange']))
     await retry(site, one.host, () => probe(site, one));
   await loadEstate(site, dir);

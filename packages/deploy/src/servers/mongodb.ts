@@ -118,8 +118,11 @@ async function put(db: Db, kind: 'Role' | 'User', name: string, body: object): P
 
 /** The estate's location in MongoDB, with the owner's credentials. */
 export function mongodbEstate(site: Installation): EstatePlace {
-  if (site.description.mongodb !== undefined) return outsidePlaceOf(site, 'admin');
+  // Unlike a request, a backup or a restore can wait for an election or a busy server.
+  const patience = { selectTimeoutMs: 30_000 };
+  if (site.description.mongodb !== undefined) return { ...outsidePlaceOf(site, 'admin'), ...patience };
   const login = {
+    ...patience,
     user: 'admin',
     password: site.secrets.get('mongodb-admin'),
     authDatabase: DATABASE,
