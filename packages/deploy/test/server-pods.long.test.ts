@@ -59,6 +59,7 @@ test('a lone NATS pod is killed, because a graceful stop can drop an acknowledge
   await using owned = new AsyncDisposableStack();
   const { site, pod } = await startPod(owned, 'nats', 'small');
   await pod.end('SIGTERM');
-  await assert.rejects(fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`));
+  const ask = () => fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`);
+  await waitFor('the server to exit', () => assert.rejects(ask).then(() => true));
   assert.doesNotMatch(await pod.log(), /Shutdown/u);
 });

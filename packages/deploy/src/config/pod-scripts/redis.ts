@@ -85,7 +85,8 @@ const askForRole = ({ ports }: Installation): string => `rm -f ${DIR}/accepted
 named=$(primary)
 # A primary that died comes back empty, and the Sentinels may be replacing it already, so let them finish.
 limit=$(($(now) + ${FAILOVER_S}))
-while [ -e redis.conf ] && [ "$named" = $me ] && [ $(now) -lt $limit ]; do
+while [ -e redis.conf ] && [ "$named" = $me ]; do
+  [ $(now) -lt $limit ] || { echo 'The Sentinels have promoted no other server, so this one stays the primary.'; break; }
   sleep 1
   named=$(primary)
 done
