@@ -16,7 +16,7 @@ export type Api = Disposable & {
   /** Returns a live copy of a collection, by UID. Calls `onChange` for one change at a time. */
   watch<T extends Resource>(
     path: string,
-    onChange: (one: T, type: 'ADDED' | 'MODIFIED' | 'DELETED') => unknown,
+    onChange: (one: T, type: 'ADDED' | 'MODIFIED' | 'DELETED') => Promise<unknown>,
   ): ReadonlyMap<string, T>;
 };
 
@@ -53,7 +53,7 @@ export function connectToApi(socketPath: string): Api {
           if (type === 'ERROR') throw new Error(object.message);
           if (type === 'DELETED') all.delete(object.metadata.uid);
           else all.set(object.metadata.uid, object);
-          await Promise.try(onChange, object, type).catch(report);
+          await onChange(object, type).catch(report);
         }
       });
       return all;

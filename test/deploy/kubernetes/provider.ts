@@ -44,7 +44,7 @@ export function provideVolumes(api: Api, node: KubeadmNode): void {
 /** Gives each LoadBalancer Service an address, which kube-proxy then serves. */
 export function provideAddresses(api: Api): void {
   const addresses = new Map<string | undefined, string | undefined>();
-  api.watch('/api/v1/namespaces', ({ metadata }) =>
+  api.watch('/api/v1/namespaces', async ({ metadata }) =>
     addresses.set(metadata.name, metadata.labels?.[ADDRESS_LABEL]),
   );
   api.watch<Service>('/api/v1/services', async ({ metadata: { name, namespace }, spec, status }, type) => {
