@@ -47,11 +47,15 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
 
   async function untilSettled(): Promise<LocalPod> {
     for (const pod of [...pods.redis, ...pods.sentinel]) await pod.untilReady();
-    return await waitFor('the gateway to reach the primary', async () => {
-      const pod = await behindGateway();
-      const [role, , replicas] = await call(String(pod?.address), 'ROLE');
-      return role === 'master' && replicas?.length === 2 ? pod : undefined;
-    }, { limitMs: 120_000 });
+    return await waitFor(
+      'the gateway to reach the primary',
+      async () => {
+        const pod = await behindGateway();
+        const [role, , replicas] = await call(String(pod?.address), 'ROLE');
+        return role === 'master' && replicas?.length === 2 ? pod : undefined;
+      },
+      { limitMs: 120_000 },
+    );
   }
 
   /** The downloaded redis-server is a script that finds its libraries, and redis-cli needs the same. */

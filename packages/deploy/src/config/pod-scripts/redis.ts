@@ -40,7 +40,8 @@ ${steps}`;
   return {
     'sentinel-password': site.secrets.get('sentinel'),
     alive: script('sentinel PING\n'),
-    ready: script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
+    ready:
+      script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
 echo "$answer" | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
