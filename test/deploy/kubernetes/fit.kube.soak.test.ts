@@ -11,7 +11,8 @@ import { PATIENTLY } from './rollout.ts';
 import { askSalt } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
-const SCALABLE = 'deployment/pillar-api deployment/pillar-merger statefulset/crypto-kms statefulset/hook-runner';
+const SCALABLE =
+  'deployment/pillar-api deployment/pillar-merger statefulset/crypto-kms statefulset/hook-runner';
 const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
 const smallFor = ({ range }: Site) => ({
@@ -58,7 +59,9 @@ const passwordPrompt = () => 'given';
   ${commands.map((command) => `await ${command};`).join('\n')}
   await client.close();
 })();`;
-  await site.until(withForward(`${kubectl} port-forward db 27017`, `'${process.execPath}' <<'END'\n${script}\nEND`));
+  await site.until(
+    withForward(`${kubectl} port-forward db 27017`, `'${process.execPath}' <<'END'\n${script}\nEND`),
+  );
 }
 
 describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_000 }, () => {
@@ -75,7 +78,8 @@ describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_00
     await site.describeAs({ ...smallFor(site), tls_rotator: { source_namespaces: [site.namespace] } });
     await site.run('kubectl create quota limits --hard limits.memory=100Gi; colonnade deploy files out');
     const startMs = performance.now();
-    const report = (what: string) => t.diagnostic(`${what} after ${Math.round((performance.now() - startMs) / 1000)} s`);
+    const report = (what: string) =>
+      t.diagnostic(`${what} after ${Math.round((performance.now() - startMs) / 1000)} s`);
     await site.run(`kubectl apply -k out\n${await quoteManual(site, /^kubectl -n colonnade wait .*/gmu)}`);
     report('ready');
     await site.login();
@@ -147,7 +151,10 @@ kubectl wait --for=condition=AbleToScale hpa/crypto-kms hpa/pillar-api hpa/pilla
     await untilLeads(site, 'hook-runner-1');
     await site.run(`kubectl exec hook-runner-0 -- sh -c 'kill -CONT ${pid}'`);
     assert.match(await site.run('colonnade backup create saved 2>&1'), /hook-runner-1\S+ copying/u);
-    assert.equal((await site.run(`kubectl get ${SCALABLE} -o 'jsonpath={..spec.replicas}'`)).trim(), '2 2 2 2');
+    assert.equal(
+      (await site.run(`kubectl get ${SCALABLE} -o 'jsonpath={..spec.replicas}'`)).trim(),
+      '2 2 2 2',
+    );
   });
 
   test('scales down, and even zero pods keep the keys', async () => {

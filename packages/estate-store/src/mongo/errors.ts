@@ -76,7 +76,11 @@ export function toMongoStoreError(thrown: unknown): ColonnadeError {
   const fault = unwrapBulkError(thrown);
   const { code, message } = classify(fault);
   const cause = describe(fault);
-  return new ColonnadeError(code, message, isLoginRefused(fault) ? { cause, reason: 'not_set_up' } : { cause });
+  return new ColonnadeError(
+    code,
+    message,
+    isLoginRefused(fault) ? { cause, reason: 'not_set_up' } : { cause },
+  );
 }
 
 /** Explains a failed first connection over TLS. MongoDB hangs up on a client without a certificate, and gives no reason. */
