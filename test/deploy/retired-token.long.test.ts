@@ -67,7 +67,10 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     return Object.fromEntries(
       all
         .map((document) => document.toJS())
-        .map(({ metadata, data }) => [metadata.name.replace(/-[0-9a-f]{12}$/u, ''), Object.fromEntries(Object.entries(data).map(decode))]),
+        .map(({ metadata, data }) => [
+          metadata.name.replace(/-[0-9a-f]{12}$/u, ''),
+          Object.fromEntries(Object.entries(data).map(decode)),
+        ]),
     );
   }
 

@@ -4,11 +4,9 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { PATIENTLY } from './rollout.ts';
-import { askSalt } from './salt.ts';
+import { untilPillar } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
 const SCALABLE =
@@ -34,9 +32,6 @@ trap "kill $!" EXIT
 until grep -qs Forwarding forward.log; do kill -0 $!; sleep 0.2; done
 rm forward.log
 ${commands}`;
-
-const untilPillar = (site: Site) =>
-  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
 
 const untilLeads = (site: Site, pod: string) =>
   site.until(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |

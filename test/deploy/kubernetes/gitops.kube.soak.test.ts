@@ -5,26 +5,23 @@ import { after, before, describe, test } from 'node:test';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
 import { shIn } from '../../support/protectors.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { LAST_RELEASE } from '../../upgrade/release.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { buildColonnade } from './image.ts';
-import { PATIENTLY } from './rollout.ts';
-import { askSalt } from './salt.ts';
+import { untilPillar } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
 const NEXT = '99.0.0';
-
-const untilPillar = (site: Site) =>
-  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
 
 const countCopies = async ({ run }: Site, keyFile: string) =>
   Number(await run(`kubectl get secrets -o yaml | grep -cF ": $(tr -d '\\n' <${keyFile} | base64)" || true`));
 
 /** Applies the files of a clone that lacks the secrets folder, and waits until a MongoDB pod has refused them. */
 async function applyWrongFiles(site: Site, pod: string): Promise<void> {
-  const told = await site.run('mkdir clone; cp colonnade.yaml clone; cd clone; colonnade deploy files out 2>&1');
+  const told = await site.run(
+    'mkdir clone; cp colonnade.yaml clone; cd clone; colonnade deploy files out 2>&1',
+  );
   assert.match(told, /new installation/u);
   await site.run('kubectl apply -k clone/out');
   await site.until(`kubectl logs ${pod} | grep 'another installation'`);
@@ -34,7 +31,10 @@ async function applyWrongFiles(site: Site, pod: string): Promise<void> {
 /** Loads this checkout's image with a higher version number, and returns its tag. */
 async function loadNextRelease(cluster: Cluster, site: Site): Promise<string> {
   const build = await buildColonnade(checkout, await mkdtemp(site.at('next-')));
-  await shIn(build.release, `sed -i 's/"${VERSION}"/"${NEXT}"/g' package.json lib/*.js; rm -f lib/*.compiled`);
+  await shIn(
+    build.release,
+    `sed -i 's/"${VERSION}"/"${NEXT}"/g' package.json lib/*.js; rm -f lib/*.compiled`,
+  );
   const name = `${build.name}-next`;
   await cluster.loadImage({ ...build, name });
   return name.replace('colonnade:', '');
@@ -59,7 +59,9 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
       await site.until("colonnade health | grep 'of its 3'");
       await site.describeAs(small);
       await site.apply();
-      await site.until("colonnade health >health || true; grep pillar-merger health && ! grep 'of its 3' health");
+      await site.until(
+        "colonnade health >health || true; grep pillar-merger health && ! grep 'of its 3' health",
+      );
     });
 
     await t.test('upgrades in order when an overlay of the committed files changes the tag', async () => {
@@ -71,7 +73,9 @@ kubectl apply -k synced`);
       const moments: string[] = [];
       for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
         const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
-        moments.push(await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`));
+        moments.push(
+          await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`),
+        );
       }
       t.diagnostic(moments.map((one) => one.trim()).join(', '));
       assert.deepEqual(moments, moments.toSorted());

@@ -4,7 +4,8 @@ import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { waitFor } from '../../support/wait-for.ts';
 import { type Answer, startSaltRequests } from '../salt-requests.ts';
-import type { Site } from './site.ts';
+import { PATIENTLY } from './rollout.ts';
+import { PASSWORD, type Site } from './site.ts';
 
 /** Salt counts as steady once this many requests in a row have succeeded. */
 const STEADY = 5;
@@ -75,3 +76,6 @@ function summarize(answers: readonly Answer[]): string[] {
       .map(({ askedMs, errors }) => `${new Date(askedMs).toISOString()} ${errors}`),
   ];
 }
+
+export const untilPillar = (site: Site) =>
+  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
