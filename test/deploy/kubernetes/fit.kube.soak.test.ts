@@ -4,14 +4,13 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { PATIENTLY } from './rollout.ts';
-import { askSalt } from './salt.ts';
+import { untilPillar } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
-const SCALABLE = 'deployment/pillar-api deployment/pillar-merger statefulset/crypto-kms statefulset/hook-runner';
+const SCALABLE =
+  'deployment/pillar-api deployment/pillar-merger statefulset/crypto-kms statefulset/hook-runner';
 const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
 const smallFor = ({ range }: Site) => ({
@@ -34,9 +33,6 @@ until grep -qs Forwarding forward.log; do kill -0 $!; sleep 0.2; done
 rm forward.log
 ${commands}`;
 
-const untilPillar = (site: Site) =>
-  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
-
 const untilLeads = (site: Site, pod: string) =>
   site.until(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |
 grep '^colonnade_hook_runner_leads.* 1$'`);
@@ -58,7 +54,9 @@ const passwordPrompt = () => 'given';
   ${commands.map((command) => `await ${command};`).join('\n')}
   await client.close();
 })();`;
-  await site.until(withForward(`${kubectl} port-forward db 27017`, `'${process.execPath}' <<'END'\n${script}\nEND`));
+  await site.until(
+    withForward(`${kubectl} port-forward db 27017`, `'${process.execPath}' <<'END'\n${script}\nEND`),
+  );
 }
 
 describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_000 }, () => {
@@ -75,7 +73,8 @@ describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_00
     await site.describeAs({ ...smallFor(site), tls_rotator: { source_namespaces: [site.namespace] } });
     await site.run('kubectl create quota limits --hard limits.memory=100Gi; colonnade deploy files out');
     const startMs = performance.now();
-    const report = (what: string) => t.diagnostic(`${what} after ${Math.round((performance.now() - startMs) / 1000)} s`);
+    const report = (what: string) =>
+      t.diagnostic(`${what} after ${Math.round((performance.now() - startMs) / 1000)} s`);
     await site.run(`kubectl apply -k out\n${await quoteManual(site, /^kubectl -n colonnade wait .*/gmu)}`);
     report('ready');
     await site.login();
@@ -147,7 +146,10 @@ kubectl wait --for=condition=AbleToScale hpa/crypto-kms hpa/pillar-api hpa/pilla
     await untilLeads(site, 'hook-runner-1');
     await site.run(`kubectl exec hook-runner-0 -- sh -c 'kill -CONT ${pid}'`);
     assert.match(await site.run('colonnade backup create saved 2>&1'), /hook-runner-1\S+ copying/u);
-    assert.equal((await site.run(`kubectl get ${SCALABLE} -o 'jsonpath={..spec.replicas}'`)).trim(), '2 2 2 2');
+    assert.equal(
+      (await site.run(`kubectl get ${SCALABLE} -o 'jsonpath={..spec.replicas}'`)).trim(),
+      '2 2 2 2',
+    );
   });
 
   test('scales down, and even zero pods keep the keys', async () => {

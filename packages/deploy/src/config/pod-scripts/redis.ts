@@ -40,7 +40,8 @@ ${steps}`;
   return {
     'sentinel-password': site.secrets.get('sentinel'),
     alive: script('sentinel PING\n'),
-    ready: script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
+    ready:
+      script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
 echo "$answer" | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
@@ -85,7 +86,8 @@ const askForRole = ({ ports }: Installation): string => `rm -f ${DIR}/accepted
 named=$(primary)
 # A primary that died comes back empty, and the Sentinels may be replacing it already, so let them finish.
 limit=$(($(now) + ${FAILOVER_S}))
-while [ -e redis.conf ] && [ "$named" = $me ] && [ $(now) -lt $limit ]; do
+while [ -e redis.conf ] && [ "$named" = $me ]; do
+  [ $(now) -lt $limit ] || { echo 'The Sentinels have promoted no other server, so this one stays the primary.'; break; }
   sleep 1
   named=$(primary)
 done
