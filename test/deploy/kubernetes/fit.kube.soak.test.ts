@@ -54,8 +54,9 @@ const db = { getSiblingDB: (name) => ({ runCommand: (command) => client.db(name)
 const passwordPrompt = () => 'given';
 (async () => {
   const admin = client.db('admin');
-  await admin.command({ replSetInitiate: { _id: 'rs0', members: [{ _id: 0, host: '${host}' }] } });
-  while (!(await admin.command({ hello: 1 })).isWritablePrimary) await timers.promises.setTimeout(200);
+  if (!(await admin.command({ hello: 1 })).setName)
+    await admin.command({ replSetInitiate: { _id: 'rs0', members: [{ _id: 0, host: '${host}' }] } });
+  while (!(await admin.command({ hello: 1 })).isWritablePrimary) await require('timers/promises').setTimeout(200);
   ${commands.map((command) => `await ${command};`).join('\n')}
   await client.close();
 })();`;
