@@ -121,7 +121,7 @@ async function install(site: Site, changes?: object): Promise<void> {
   await site.describeAs(changes);
   await site.apply();
   await site.login();
-  await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+  await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
   await site.run('colonnade deploy master salt-east');
   await site.apply();
 }
