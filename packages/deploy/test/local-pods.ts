@@ -44,6 +44,7 @@ export async function createPod(
   const localize = (text: string): string =>
     text
       .replaceAll(/(?<=\s)\/secret\//gu, `${root}/secret/`)
+      .replace(/^cluster \{$/mu, `$&\n  host: "${address}"`)
       .replaceAll(CONFIG_ROOT, `${root}/config`)
       .replaceAll(STATE_ROOT, `${root}/state`)
       .replaceAll(/0\.0\.0\.0|127\.0\.0\.1(?!\/)|(?<=bind )(?=:)/gu, address)

@@ -42,6 +42,7 @@ describe('access from outside a Kubernetes cluster', () => {
     assert.partialDeepStrictEqual(find(site, 'NetworkPolicy', 'gateway'), {
       spec: { ingress: [{ from: [{ ipBlock: { cidr: allow[0] } }], ports: [{ port: 6380 }] }] },
     });
+    assert.match(JSON.stringify(find(site, 'NetworkPolicy', 'redis')), /"gateway"/u);
     assert.partialDeepStrictEqual(await addWest(site), { host: '198.51.100.1', port: 443 });
   });
 

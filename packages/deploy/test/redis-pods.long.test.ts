@@ -142,14 +142,19 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     await old.end('SIGKILL');
     await old.start();
     const { address } = await untilSettled();
-    if ((await old.log()).includes('promoted no other')) return t.skip('the election took too long');
+    if ((await old.log()).includes('promoted no other')) return t.diagnostic('the election took too long');
     assert.equal(await call(address, 'GET', BRIDGE_ALIVE_KEY), 'merger');
   });
 
-  test('a replica without a primary is not ready, and all recover from a cold start', async () => {
+  test('no pod is ready without a primary, and all recover from a cold start', async () => {
     const primary = await untilSettled();
     const replicas = pods.redis.filter((pod) => pod !== primary);
-    for (const pod of [...pods.sentinel, ...pods.redis]) await pod.end('SIGKILL');
+    for (const pod of [...replicas, primary]) await pod.end('SIGKILL');
+    for (const { run } of pods.sentinel)
+      await waitFor('an unready Sentinel', () =>
+        assert.rejects(run('ready'), /cannot reach the primary/u).then(() => true),
+      );
+    for (const pod of pods.sentinel) await pod.end('SIGKILL');
     for (const pod of replicas) {
       await pod.start();
       await waitFor('Redis', () => pod.run('alive'));

@@ -8,6 +8,8 @@ import { findForTests } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { filesOf } from '../src/config/files.ts';
 import { hostsOf } from '../src/installation.ts';
+import { configDir, SERVERS } from '../src/parts.ts';
+import { partPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
 
 async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
@@ -20,6 +22,20 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
     waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });
   await untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
   return { site, host, pod, untilLogged };
+}
+
+for (const size of ['small', 'standard']) {
+  test(`the servers' pods run exactly the scripts that they have in the ${size} size`, async () => {
+    await using owned = new AsyncDisposableStack();
+    const site = await openLocalSite(owned, { size, exchange: true });
+    for (const part of SERVERS) {
+      const [host] = hostsOf(site, part);
+      if (host === undefined) continue;
+      const [files, pod] = [filesOf(site, { part, host }), JSON.stringify(partPod(site, part))];
+      for (const script of ['alive', 'ready', 'stop'])
+        assert.equal(pod.includes(`"${configDir(part)}/${script}"`), script in files, `${part}/${script}`);
+    }
+  });
 }
 
 test('a MongoDB pod is ready only as a working member, or while its key is being renewed', async () => {
@@ -37,6 +53,9 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
     },
   );
   const admin = client.db('admin');
+  // The parameters on the command line must not replace those in mongod.conf.
+  const parameters = await admin.command({ getParameter: 1, enableLocalhostAuthBypass: 1 });
+  assert.equal(parameters.enableLocalhostAuthBypass, false);
   await admin.command({ replSetInitiate: { _id: 'colonnade', members: [{ _id: 0, host: address }] } });
   await pod.untilReady();
   await admin.command({ replSetStepDown: 600, secondaryCatchUpPeriodSecs: 1, force: true });
