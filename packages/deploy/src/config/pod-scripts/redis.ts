@@ -43,7 +43,7 @@ ${steps}`;
     ready:
       script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
-echo "$answer" | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
+echo "$answer" | sed -n '/^flags$/ { n; p; }' | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
     stop: script(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
 sleep 3
