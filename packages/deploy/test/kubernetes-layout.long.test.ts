@@ -5,15 +5,17 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import { PACKAGE_ROOT, programOf } from '@colonnade/service-kit/programs';
 import { parse, parseAllDocuments } from 'yaml';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { shIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { reachCluster, restoreInCluster } from '../src/backup/kubernetes.ts';
+import { ESTATE } from '../src/backup/manifest.ts';
 import { openInstallation } from '../src/installation.ts';
 import { writePrivate } from '../src/secrets.ts';
-import { digest } from '../src/text.ts';
+import { digest, quote } from '../src/text.ts';
 import { writeFiles } from '../src/write-files.ts';
 
 const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };
@@ -27,17 +29,18 @@ async function createFolder(t: TestContext) {
   const at = (name: string) => path.join(dir.path, name);
   const read = (name: string) => readFileSync(at(name), 'utf8');
   const objectsIn = (name: string) => parseAllDocuments(read(`out/${name}`)).map((one) => one.toJS());
+  const open = (told: string[] = []) =>
+    openInstallation(at('colonnade.yaml'), {
+      version: '1',
+      signal: t.signal,
+      say: (text) => told.push(text),
+      createSecrets: true,
+    });
   /** @returns the command's messages */
   const render = (changes: object = {}) => {
     const told: string[] = [];
     writePrivate(at('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
-    const caller = {
-      version: '1',
-      signal: t.signal,
-      say: (text: string) => told.push(text),
-      createSecrets: true,
-    };
-    writeFiles(openInstallation(at('colonnade.yaml'), caller), at('out'));
+    writeFiles(open(told), at('out'));
     return told.join('\n');
   };
   const secretOf = (part: string) =>
@@ -45,13 +48,23 @@ async function createFolder(t: TestContext) {
   const templateOf = (part: string) =>
     objectsIn(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
   const sh = (script: string) => shIn(dir.path, script);
-  return { at, read, objectsIn, render, secretOf, templateOf, sh, firstTold: render() };
+  return { at, read, objectsIn, open, render, secretOf, templateOf, sh, firstTold: render() };
+}
+
+/** Replaces a program with the branches of a shell `case` on its arguments. */
+function fakeProgram(t: TestContext, { at }: Folder, name: string, branches: string): void {
+  writePrivate(at(`bin/${name}`), `#!/bin/sh\ncd '${at('')}'\ncase "$*" in\n${branches}\nesac\n`, 0o700);
+  const { PATH } = process.env;
+  process.env.PATH = `${at('bin')}:${PATH}`;
+  t.after(() => {
+    process.env.PATH = PATH;
+  });
 }
 
 /** Runs a pod's script with its mounts below `home`, and with a program that only says that it has started. */
-function createPod(t: TestContext, home: Folder, part: string) {
+function createPod(t: TestContext, home: Folder, part: string, program = 'echo started; exec sleep 600') {
   const mount = (from: Folder) => {
-    const data = { ...from.secretOf(part).data, '0.start': btoa('echo started; exec sleep 600') };
+    const data = { ...from.secretOf(part).data, '0.start': btoa(program) };
     for (const [key, text] of Object.entries(data))
       writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
   };
@@ -103,7 +116,9 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
 
   test('let git commit a kustomization that shows changed settings, but no secrets', async (t) => {
     const { render, sh, read, at, objectsIn } = await createFolder(t);
-    const settings = (LOG_LEVEL: string, PIN: string) => ({ all: { LOG_LEVEL, PIN } });
+    const settings = (LOG_LEVEL: string, PIN: string) => ({
+      all: { LOG_LEVEL, PIN, KEY_BYTES: `x${PIN}`, KEY_FILE: `/x\n${PIN}` },
+    });
     render({ settings: settings('info', '90817263'), exchange: true });
     await sh('git init -q; git add out secrets');
     assert.equal(await sh('git ls-files | grep -v ^out/gitops/'), 'out/.gitignore');
@@ -153,7 +168,9 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
 
   test('restart a process whose Secret arrives after it has started', async (t) => {
     const folder = await createFolder(t);
-    const pod = createPod(t, folder, 'pillar-api');
+    // Like process 1 before it has a handler, this program misses the first signal.
+    const program = "trap 'trap - TERM' TERM; echo started; for _ in $(seq 60); do sleep 1; done";
+    const pod = createPod(t, folder, 'pillar-api', program);
     pod.mount(folder);
     folder.render({ settings: { all: { LOG_LEVEL: 'debug' } } });
     const early = await pod.start(folder);
@@ -161,6 +178,63 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     pod.mount(folder);
     assert.match(early.log(), /will restart/u);
     assert.deepEqual(await early.exited, [null, 'SIGTERM']);
+  });
+
+  test('provision with an image that lacks the provisioning program', async (t) => {
+    const folder = await createFolder(t);
+    const { metadata, spec } = folder.templateOf('provision');
+    fakeProgram(
+      t,
+      folder,
+      'node',
+      `*can-provision) [ ! -e old ] && '${process.execPath}' '${programOf('in-pod')}' $2 ;;
+*) echo "$*" ;;`,
+    );
+    const run = () =>
+      folder.sh(`FILES_DIGEST=${metadata.annotations['colonnade/files']}
+echo ${atob(folder.secretOf('operator').data.digest)} >digest; export FILES_DIGEST
+${spec.containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
+    assert.equal(await run(), 'lib/in-pod.cjs provision');
+    await folder.sh('touch old');
+    assert.match(await run(), /deploy provision .*\n.*listen/u);
+  });
+
+  test('own a restored volume, even if 0.5.0 left a Secret with another CA', async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
+*/var/lib/*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|/var/lib/|pod&|g')" ;;
+*) cat >/dev/null ;;`,
+    );
+    await folder.sh(
+      `mkdir -p pod/former; echo other >pod/former/ca.crt; touch ${ESTATE}; tar -czf audit-sink.tar.gz ${ESTATE}`,
+    );
+    const manifest = { created_at: '', streams: [], files: { 'audit-sink.tar.gz': '' } };
+    await restoreInCluster(folder.open(), folder.at(''), manifest as never, false);
+    assert.match((await createPod(t, folder, 'audit-sink').restart(folder)).log(), /^started/u);
+  });
+
+  test('get no advice to delete the real root key while the servers refuse them', async (t) => {
+    const folder = await createFolder(t);
+    writePrivate(folder.at('secret.json'), JSON.stringify(folder.secretOf('crypto-kms')));
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*'get secrets'*) echo secret/crypto-kms ;;
+*'get secret '*) cat secret.json ;;
+*' check') [ -e accepted ] ;;`,
+    );
+    const told: string[] = [];
+    await using source = await reachCluster(folder.open(told));
+    await assert.rejects(source.check());
+    assert.equal(told.join(), '');
+    await folder.sh('touch accepted');
+    await source.check();
+    assert.match(told.join(), /delete secret crypto-kms$/u);
   });
 
   test('close the state that fsGroup has opened', async (t) => {
