@@ -70,6 +70,7 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   note: (moment) => noteBackup(open(), moment),
   load,
   provision: keepProvisioned,
+  'can-provision': () => Promise.resolve(),
 };
 
 async function main([step = '', ...args]: string[]): Promise<void> {

@@ -158,14 +158,23 @@ export function commandPod(site: Installation, words: readonly string[]) {
   return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
 }
 
+/** Images up to 0.5.0 lack the provisioning program, so they provision once and then let every pod start. */
+const PROVISION_SCRIPT = `ulimit -c 0; trap 'exit 143' TERM
+if node ${IN_POD} can-provision 2>/dev/null; then exec node ${IN_POD} provision; fi
+echo 'This image cannot order upgrades. It provisions once the Secret "operator" matches its manifest.' >&2
+until grep -qsxF "$FILES_DIGEST" /site/secrets/digest; do sleep 5; done
+node ${bundleOf('colonnade')} deploy provision --file ${SITE_FILE} & wait $!
+node -e 'require("http").createServer((_, response) => response.end()).listen(${PROVISION_PORT})' & wait $!`;
+
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
 export function provisionPod(site: Installation) {
-  const pod = toolPod(site, [IN_POD, 'provision'], [siteVolume(site)], [FILES_DIGEST]);
+  const pod = toolPod(site, [], [siteVolume(site)], [FILES_DIGEST]);
+  const command = ['/bin/sh', '-ec', PROVISION_SCRIPT];
   const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
   return {
     ...pod,
     restartPolicy: 'Always',
-    containers: pod.containers.map((one) => ({ ...one, readinessProbe })),
+    containers: pod.containers.map((one) => ({ ...one, command, readinessProbe })),
   };
 }
 
