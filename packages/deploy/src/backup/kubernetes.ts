@@ -13,6 +13,7 @@ import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/pro
 import { manifestsOf } from '../runtimes/kubernetes/files.ts';
 import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/kubernetes/pods.ts';
 import { recordServers } from '../runtimes/kubernetes/same-servers.ts';
+import { OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
 import { claimOf, workloadOf } from '../runtimes/kubernetes/workloads.ts';
 import { digest, messageOf } from '../text.ts';
@@ -30,7 +31,7 @@ const PRINT_PAGE =
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function reachCluster(site: Installation): Promise<Source> {
-  await requireOwnCluster(site);
+  const keySecret = await requireOwnCluster(site);
   const replicas = new Map<Workload, number>();
   for (const part of workloadsOf(site, PAUSED))
     replicas.set(part, (await replicasOf(site, part)) || hostsOf(site, partOf(part)).length);
@@ -45,7 +46,11 @@ export async function reachCluster(site: Installation): Promise<Source> {
       throw new ColonnadeError('unavailable', `${part} was started during the backup: run the backup again`);
   };
   return {
-    check: () => readOutput(pod.start(`node ${IN_POD} check`)),
+    async check() {
+      await readOutput(pod.start(`node ${IN_POD} check`));
+      // This comes second, because after files from a wrong folder, it is the real key that looks unused.
+      await warnOfUnusedKeys(site, keySecret);
+    },
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stopped = new AsyncDisposableStack();
@@ -120,7 +125,9 @@ export async function restoreInCluster(
   for (const folder of foldersToRestore(site, manifest)) {
     await apply([claimOf(site, folder)]);
     await using volume = await reachVolume(site, folder);
-    await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));
+    // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
+    const unpack = `${folder.unpack}; echo ${rootKeyIdOf(site)} >${OWNER_FILE}`;
+    await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
   await recordTimestamp(site, LAST_BACKUP, manifest.created_at);
   site.say('starting the services');
@@ -147,15 +154,15 @@ async function loadServers(
 
 /**
  * Guards against kubectl pointing at another cluster, whose backup these secrets could not decrypt.
+ * @returns the name of the Secret that holds the root key
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
-export async function requireOwnCluster(site: Installation): Promise<void> {
+export async function requireOwnCluster(site: Installation): Promise<string> {
   const inUse = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
   const name = await kubectl(site, ['get', workloadOf('crypto-kms'), inUse]);
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
-  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site))
-    return await warnOfUnusedKeys(site, name);
+  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return name;
   throw new ColonnadeError(
     'misconfigured',
     `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,

@@ -4,7 +4,7 @@ import { configDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
 import { quote } from '../../text.ts';
 import { awaitTurnProgram, PROVISION, PROVISION_PORT } from './upgrade-order.ts';
 
-const OWNER_FILE = `${STATE_ROOT}/.owner`;
+export const OWNER_FILE = `${STATE_ROOT}/.owner`;
 
 /** A shell condition: the mounted Secret and the pod's volume belong to the same installation. */
 export const HAS_OWN_SECRET = `grep -qxFf /secret/owner ${OWNER_FILE}`;
@@ -26,12 +26,13 @@ export const FILES_DIGEST = {
 
 /**
  * Secrets and manifests can be applied at different times. The pod can't wait for a match, because it may be the
- * manifest that is late. The kubelet would turn `$$` into `$`.
+ * manifest that is late. The signal is repeated, because process 1 misses it until it has a handler. The kubelet
+ * would turn `$$` into `$`.
  */
 const RESTART_ON_MATCH = `is_current() { grep -qsxF "$FILES_DIGEST" /secret/digest; }
 if ! is_current; then
   echo "The Secret was not written with this pod's manifest. The pod will restart when they match." >&2
-  (until is_current; do sleep 5; done; kill \${$}) &
+  (until is_current; do sleep 5; done; while kill \${$}; do sleep 45; done) &
 fi`;
 
 /**
