@@ -12,6 +12,8 @@ const HEADER = '# A summary of colonnade.yaml and its files, for reviewers. Edit
 /** Any setting may hold a secret, even a number, so a value is shown only if the name says that it is harmless. */
 const HARMLESS_NAME =
   /_(?:MS|S|DAYS|VERSIONS|BYTES|MIB|PORT|FILE|LEVEL|MODE|FORMAT|CONCURRENCY|BURST|PER_[A-Z]+|MAX_?(?:AGE|SIZE|BACKUP))$|^(?:COMPATIBILITY|TRUSTED_PROXIES|PILLARENV_POLICY|SECRET_WRITERS)$/u;
+/** A hook's own variable can have such a name too, so the value must be a number, addresses, a word or a path. */
+const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._-]+)$/u;
 
 export function reviewOf({ description, secrets, dir }: Installation): string {
   // The digest is keyed, because a PIN could be guessed from a plain one.
@@ -19,7 +21,9 @@ export function reviewOf({ description, secrets, dir }: Installation): string {
     `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;
   const show = ([name, value]: [string, string]) => [
     name,
-    HARMLESS_NAME.test(name) || ['true', 'false'].includes(value) ? value : hide(value),
+    (HARMLESS_NAME.test(name) && HARMLESS_VALUE.test(value)) || ['true', 'false'].includes(value)
+      ? value
+      : hide(value),
   ];
   const { root_key, mongodb } = description;
   const settings = Object.entries(description.settings).map(([service, all]) => [
