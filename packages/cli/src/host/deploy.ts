@@ -107,7 +107,7 @@ export const DEPLOY = [
       for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
       if (deletes && deploy.plainKeysOf(site).length > 0) {
         deploy.deletePlainKeys(site);
-        session.out.note('The plain root key has been deleted.');
+        session.out.note('The plain root key has been deleted from "secrets".');
       }
       if (deploy.plainKeysOf(site).length > 0)
         session.out.note(
