@@ -90,7 +90,7 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   });
   await apply(named('ServiceAccount', 'default'));
   const workloads = manifests.filter(({ spec }) => spec?.template ?? spec?.jobTemplate);
-  assert.equal(workloads.length, 12);
+  assert.equal(workloads.length, 13);
   for (const { metadata, spec } of workloads) {
     const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
     assert.deepEqual(

@@ -128,14 +128,15 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     assert.equal(existsSync(at('out/gitops/exchange.yaml')), false);
     const alerts = parse(readFileSync(path.join(PACKAGE_ROOT, 'infra/monitoring/alerts.yaml'), 'utf8'));
     assert.deepEqual(objectsIn('gitops/monitoring/alerts.yaml')[0].spec, alerts);
-    assert.doesNotMatch(read('out/kustomization.yaml'), /monitoring|operator/u);
+    assert.doesNotMatch(read('out/kustomization.yaml'), /monitoring|provision/u);
+    assert.match(read('out/kustomization.yaml'), /operator/u);
   });
 
   test('provision again on going back, and keep one Job for the upgrade script', async (t) => {
     const { render, templateOf, objectsIn } = await createFolder(t);
-    const before = templateOf('provision');
+    const before = templateOf('gitops/provision');
     render({ instances: { 'pillar-merger': 3 } });
-    assert.notDeepEqual(templateOf('provision'), before);
+    assert.notDeepEqual(templateOf('gitops/provision'), before);
     const kinds = objectsIn('operator.yaml').map(({ kind }) => kind);
     assert.deepEqual(
       kinds.filter((kind) => /^(?:Job|Deployment)$/u.test(kind)),
@@ -182,7 +183,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
 
   test('provision with an image that lacks the provisioning program', async (t) => {
     const folder = await createFolder(t);
-    const { metadata, spec } = folder.templateOf('provision');
+    const { metadata, spec } = folder.templateOf('gitops/provision');
     fakeProgram(
       t,
       folder,
@@ -190,11 +191,13 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
       `*can-provision) [ ! -e old ] && '${process.execPath}' '${programOf('in-pod')}' $2 ;;
 *) echo "$*" ;;`,
     );
-    const run = () =>
+    const run = ({ containers } = spec) =>
       folder.sh(`FILES_DIGEST=${metadata.annotations['colonnade/files']}
 echo ${atob(folder.secretOf('operator').data.digest)} >digest; export FILES_DIGEST
-${spec.containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
+${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
     assert.equal(await run(), 'lib/in-pod.cjs provision');
+    const job = folder.objectsIn('operator.yaml').at(-1).spec.template.spec;
+    assert.match(await run(job), /fetch.*deploy provision/su);
     await folder.sh('touch old');
     assert.match(await run(), /deploy provision .*\n.*listen/u);
   });

@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { SERVICES } from '../src/parts.ts';
-import { awaitTurnProgram, createTurnServer } from '../src/runtimes/kubernetes/upgrade-order.ts';
+import {
+  awaitAnswerProgram,
+  awaitTurnProgram,
+  createTurnServer,
+} from '../src/runtimes/kubernetes/upgrade-order.ts';
 
 const OLD = '0.0.9';
 
@@ -50,4 +55,18 @@ test('a pod waits for its turn, but not for a provisioning pod that cannot tell'
   const [waited] = await Promise.all([awaitTurn(upgrading), awaitTurn(broken)]);
   assert.match(waited.stderr, /Waiting for audit-sink/u);
   assert.deepEqual(versions, []);
+});
+
+test('the Job asks until the provisioning pod answers', async (t) => {
+  let asked = 0;
+  const server = createServer((_, response) => {
+    asked += 1;
+    if (asked === 1) response.destroy();
+    else response.end();
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await promisify(execFile)(process.execPath, ['-e', awaitAnswerProgram(origin)]);
+  assert.equal(asked, 2);
 });

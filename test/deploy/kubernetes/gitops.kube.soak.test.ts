@@ -55,7 +55,9 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
     await t.test('provisions again on going back to an earlier configuration', async () => {
       await site.describeAs({ ...small, instances: { 'pillar-merger': 3 } });
       // Leave the mergers as they are, so that `health` misses two of them.
-      await site.run('colonnade deploy files out; kubectl apply -f out/secrets.yaml -f out/provision.yaml');
+      await site.run(
+        'colonnade deploy files out; kubectl apply -f out/secrets.yaml -f out/gitops/provision.yaml',
+      );
       await site.until("colonnade health | grep 'of its 3'");
       await site.describeAs(small);
       await site.apply();

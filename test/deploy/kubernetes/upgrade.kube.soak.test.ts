@@ -69,6 +69,8 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
   });
 
   test("that release's overlay still applies", async (t) => {
+    // That release's manual asks for this, because a Job cannot change.
+    await site.run('kubectl delete jobs --all');
     await underSalt(site, t, () => site.run(APPLY_OVERLAY).then(site.untilReady));
     const settings =
       "kubectl get deployment pillar-merger -o 'jsonpath={..nodeSelector.pool} {..limits.memory}'";

@@ -54,9 +54,13 @@ export function kubernetesFiles(site: Installation, namespace: string): Files {
   const open = Object.fromEntries(
     groups.map(([name, all]) => [`${name}.yaml`, text(all.filter((one) => !isSecret(one)))]),
   );
+  const { 'provision.yaml': provision, ...others } = open;
   return {
-    ...kustomize({ ...open, 'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))) }),
-    'operator.yaml': text([...provisionManifests(site), provisionJob(site)]),
+    ...kustomize({
+      ...others,
+      'operator.yaml': `${provision}---\n${toYaml(provisionJob(site))}`,
+      'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))),
+    }),
     ...below(GITOPS, { ...kustomize(open), 'review.txt': reviewOf(site) }),
     // This is a separate kustomization, because it needs Prometheus Operator's CRDs.
     ...(hasPackage() &&

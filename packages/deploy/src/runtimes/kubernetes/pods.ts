@@ -13,11 +13,12 @@ import {
   STATE_ROOT,
   type Workload,
 } from '../../parts.ts';
+import { quote } from '../../text.ts';
 import { lifecycleOf } from './lifecycle.ts';
 import { requestsOf } from './resources.ts';
 import { secretNameOf } from './root-key.ts';
 import { FILES_DIGEST, FORMER_CA, startScript } from './start.ts';
-import { PROVISION_PORT } from './upgrade-order.ts';
+import { awaitAnswerProgram, PROVISION, PROVISION_PORT } from './upgrade-order.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -158,12 +159,22 @@ export function commandPod(site: Installation, words: readonly string[]) {
   return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
 }
 
+const PROVISION_ONCE = `node ${bundleOf('colonnade')} deploy provision --file ${SITE_FILE}`;
+
+/** The Job's pod lets the provisioning pod go first, so that they don't both set up new servers. */
+export function provisionJobPod(site: Installation) {
+  const pod = toolPod(site, [], [siteVolume(site)]);
+  const wait = quote(awaitAnswerProgram(`http://${PROVISION}:${PROVISION_PORT}`));
+  const command = ['/bin/sh', '-ec', `ulimit -c 0; node -e ${wait}; exec ${PROVISION_ONCE}`];
+  return { ...pod, containers: pod.containers.map((one) => ({ ...one, command })) };
+}
+
 /** Images up to 0.5.0 lack the provisioning program, so they provision once and then let every pod start. */
 const PROVISION_SCRIPT = `ulimit -c 0; trap 'exit 143' TERM
 if node ${IN_POD} can-provision 2>/dev/null; then exec node ${IN_POD} provision; fi
 echo 'This image cannot order upgrades. It provisions once the Secret "operator" matches its manifest.' >&2
 until grep -qsxF "$FILES_DIGEST" /site/secrets/digest; do sleep 5; done
-node ${bundleOf('colonnade')} deploy provision --file ${SITE_FILE} & wait $!
+${PROVISION_ONCE} & wait $!
 node -e 'require("http").createServer((_, response) => response.end()).listen(${PROVISION_PORT})' & wait $!`;
 
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */

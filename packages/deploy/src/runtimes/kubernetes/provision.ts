@@ -1,8 +1,8 @@
 import { PAUSED } from '../../backup/manifest.ts';
 import { type Installation, workloadsOf } from '../../installation.ts';
 import { type Manifest, manifest } from './manifest.ts';
-import { podTemplate } from './pod-settings.ts';
-import { commandPod, provisionPod, selectorOf } from './pods.ts';
+import { type PodSpec, podTemplate } from './pod-settings.ts';
+import { commandPod, provisionJobPod, provisionPod, selectorOf } from './pods.ts';
 import { operatorFiles } from './secrets.ts';
 import { PROVISION, PROVISION_PORT } from './upgrade-order.ts';
 import { workloadOf } from './workloads.ts';
@@ -26,8 +26,8 @@ export function backupAccount(site: Installation): Manifest[] {
   ];
 }
 
-const commandTemplate = (site: Installation, ...words: string[]) =>
-  podTemplate(site, { labels: selectorOf('operator').matchLabels }, commandPod(site, words));
+const jobTemplate = (site: Installation, pod: PodSpec) =>
+  podTemplate(site, { labels: selectorOf('operator').matchLabels }, pod);
 
 /** Unlike a Job, a Deployment accepts a new image, never expires, and runs again for an earlier configuration. */
 export function provisionManifests(site: Installation): Manifest[] {
@@ -49,14 +49,14 @@ export function provisionManifests(site: Installation): Manifest[] {
     manifest('batch/v1', 'CronJob', 'doctor', {
       spec: {
         schedule: '@daily',
-        jobTemplate: { spec: { backoffLimit: 0, template: commandTemplate(site, 'doctor') } },
+        jobTemplate: { spec: { backoffLimit: 0, template: jobTemplate(site, commandPod(site, ['doctor'])) } },
       },
     }),
   ];
 }
 
-/** The upgrade script waits for this Job. Jobs are immutable, so each version of the configuration gets its own. */
+/** Scripts wait for this Job. Jobs are immutable, so each version of the configuration gets its own. */
 export const provisionJob = (site: Installation): Manifest =>
   manifest('batch/v1', 'Job', `provision-${operatorFiles(site).digest}`, {
-    spec: { ttlSecondsAfterFinished: 86_400, template: commandTemplate(site, 'deploy', 'provision') },
+    spec: { ttlSecondsAfterFinished: 86_400, template: jobTemplate(site, provisionJobPod(site)) },
   });

@@ -59,3 +59,9 @@ export const awaitTurnProgram = (origin: string, service: string): string => `(a
   }
   process.exit();
 })()`;
+
+/** A program for `node -e` that ends when the provisioning pod answers, or after three minutes. */
+export const awaitAnswerProgram = (origin: string): string => `setTimeout(() => process.exit(), 180000);
+(function ask() {
+  fetch("${origin}").then(() => process.exit(), () => setTimeout(ask, 1000));
+})()`;
