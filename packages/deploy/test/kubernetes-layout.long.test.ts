@@ -75,20 +75,19 @@ function createPod(t: TestContext, home: Folder, part: string, program = 'echo s
       // The kubelet does this too.
       .replaceAll('$$', '$')
       .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.at('pod')}$&`)
-      .replaceAll(/sleep \d/gu, 'sleep 0.1');
+      .replaceAll(/sleep \d/gu, 'echo asleep; sleep 0.1');
     const env = {
       PATH: process.env.PATH,
       POD_NAME: `${part}-0`,
       FILES_DIGEST: metadata.annotations['colonnade/files'],
     };
     // There is no provisioning pod to ask here.
-    const child = spawn('sh', ['-ec', `node() { :; }; ${script}`], { env });
+    const child = spawn('sh', ['-ec', `exec 2>&1; node() { :; }; ${script}`], { env });
     t.after(() => child.kill());
     let log = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text) => {
-        log += text;
-      });
+    child.stdout.on('data', (text) => {
+      log += text;
+    });
     const exited = once(child, 'exit');
     await waitFor('output', () => log !== '');
     return { exited, log: () => log, started: () => waitFor('the program', () => log.includes('started')) };
@@ -152,7 +151,8 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
       else await right.sh('mkdir -p pod/former pod/var/lib/colonnade/mongodb; cp secrets/ca.crt pod/former');
       pod.mount(wrong);
       const waiting = await pod.start(right);
-      assert.match(waiting.log(), /another installation/u);
+      await waitFor('a pause or the program', () => /asleep|started/u.test(waiting.log()));
+      assert.match(waiting.log(), /another installation.*\nasleep/u);
       pod.mount(right);
       await waiting.started();
     });
