@@ -1,6 +1,7 @@
 import { within } from '@colonnade/service-kit/scheduling';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
+import { confirmSubscriptions } from '../confirm-subscriptions.ts';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachable } from '../copies.ts';
 import { checkServer } from '../requirements/check.ts';
@@ -74,7 +75,7 @@ export async function connectExchange(options: ExchangeOptions) {
   whileFit(auth, () => serveLogins(auth, options.key, options.admit));
   const watchInbox = watchInboxes(connection);
   const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
-  await Promise.all([connection.flush(), auth.flush()]);
+  await Promise.all([connection, auth].map(confirmSubscriptions));
   const opened = opening.move();
   return {
     isConnected: watch.isConnected,

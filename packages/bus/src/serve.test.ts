@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect } from '@nats-io/transport-node';
+import { natsForTests } from '../../../test/support/servers.ts';
+import { serve } from './serve.ts';
+
+test('a service may try again if its connection drops while it subscribes', async (t) => {
+  await using nats = await natsForTests({ configText: '' });
+  await using opened = new AsyncDisposableStack();
+  const connection = opened.adopt(await connect({ servers: nats.url }), (one) => one.close());
+  const flush = connection.flush.bind(connection);
+  t.mock.method(connection, 'flush', () => Promise.all([flush(), connection.reconnect()]));
+  const service = { name: 'pillar-merger', version: '1.0.0', description: '' } as const;
+  const logger = { info() {}, warn() {}, error() {} };
+  await assert.rejects(serve(connection, service, [], {} as never, logger), { retryable: true });
+});
