@@ -1,10 +1,12 @@
 import type { Stats } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
-import { poll } from '@colonnade/service-kit/retry';
 import { type PolicyFolders, unlessMissing } from '../generation/policy-folders.ts';
 
-const SWAP = { limitMs: 2000, pause: 10 };
+/** This is a count instead of a deadline, because a stall of this process also holds up the swap. */
+const TRIES = 200;
+const PAUSE_MS = 10;
 
 export const statIfThere = (file: string): Promise<Stats | undefined> => stat(file).catch(unlessMissing);
 
@@ -19,14 +21,13 @@ export async function readSettled<T>(
   { current, archive }: PolicyFolders,
   read: () => Promise<T>,
 ): Promise<T | undefined> {
-  let result: T | undefined;
-  const isSettled = await poll(SWAP, async () => {
-    result = undefined;
+  for (let tries = 0; tries < TRIES; tries++) {
     const folder = await statIfThere(current);
-    if (folder === undefined) return (await statIfThere(archive)) === undefined;
-    result = await read();
-    return folder.ino === (await statIfThere(current))?.ino;
-  });
-  if (!isSettled) throw unreadablePolicies();
-  return result;
+    if (folder !== undefined) {
+      const result = await read();
+      if (folder.ino === (await statIfThere(current))?.ino) return result;
+    } else if ((await statIfThere(archive)) === undefined) return undefined;
+    await sleep(PAUSE_MS);
+  }
+  throw unreadablePolicies();
 }
