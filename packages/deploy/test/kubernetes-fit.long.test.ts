@@ -10,6 +10,7 @@ import { hostsOf, openInstallation } from '../src/installation.ts';
 import { type Part, STATE_ROOT } from '../src/parts.ts';
 import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
 import { parseQuantity } from '../src/runtimes/kubernetes/pod-settings.ts';
+import { NEVER_PRUNE } from '../src/runtimes/kubernetes/root-key.ts';
 import { writePrivate } from '../src/secrets.ts';
 import { toYaml } from '../src/text.ts';
 
@@ -51,7 +52,7 @@ async function openFolder(t: TestContext) {
     writePrivate(at(`${part}/.keep`), '');
     return spawnSync(
       'sh',
-      ['-ec', script.replaceAll(STATE_ROOT, dir.path).replace('/sys/fs/cgroup', dir.path)],
+      ['-ec', script.replaceAll(STATE_ROOT, dir.path).replaceAll('/sys/fs/cgroup', dir.path)],
       { cwd, env, encoding: 'utf8' },
     );
   };
@@ -163,6 +164,10 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
   const cacheFor = (MEMORY_REQUEST_MIB: string) =>
     /CacheSizeGB (\S+)/u.exec(start(SMALL, 'mongodb', 0, { MEMORY_REQUEST_MIB }).stdout)?.[1];
   assert.deepEqual(['16', '1024', '8300'].map(cacheFor), ['0.25', '0.50', '4.05']);
+  writePrivate(at('memory/memory.limit_in_bytes'), '4294967296');
+  assert.equal(cacheFor('1024'), undefined, 'cgroup v1 has a limit');
+  writePrivate(at('memory/memory.limit_in_bytes'), '9223372036854771712');
+  assert.equal(cacheFor('1024'), '0.50', 'cgroup v1 has no limit');
   writePrivate(at('memory.max'), '4294967296');
   assert.equal(cacheFor('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
   const warns = (kernel: string) => {
@@ -170,6 +175,12 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');
   };
   assert.deepEqual(['6.18.9', '6.19.0-1', '7.0.13', '7.0.14-1'].map(warns), [false, true, true, false]);
+});
+
+test("an upgrade does not shrink MongoDB's cache until colonnade.yaml names a size", async (t) => {
+  const { start } = await openFolder(t);
+  const setsCache = (keys: object) => start(keys, 'mongodb', 0).stdout.includes('CacheSizeGB');
+  assert.deepEqual([{}, { size: 'standard' }].map(setsCache), [false, true]);
 });
 
 test("tls-rotator gets the installation's namespace, image and limits on what it may touch", async (t) => {
@@ -181,6 +192,8 @@ test("tls-rotator gets the installation's namespace, image and limits on what it
     ['ours:1', 'tls://nats-0.nats.ns.svc:4222', 'edge', undefined],
   );
   assert.deepEqual(find('ClusterRole', 'colonnade-tls-rotator').rules.at(-1).resourceNames, ['wildcard']);
+  const { metadata } = find('CustomResourceDefinition', 'ingresstlses.tls.dropapp.ru');
+  assert.deepEqual(metadata.annotations, NEVER_PRUNE);
   assert.equal(find('ClusterRoleBinding', 'tls-rotator-events').subjects[0].namespace, 'ns');
   assert.doesNotMatch(JSON.stringify(all), /"namespace":"(?:colonnade|default)"/u);
 });

@@ -1,11 +1,15 @@
 // Fits MongoDB to its pod and node, which `deploy files` cannot see.
 import { type Installation, imageOf } from '../../installation.ts';
 
-/** MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. */
+/**
+ * MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. In cgroup v1, a
+ * 19-digit number means that there is no limit.
+ */
 const SIZE_CACHE = `hundredths=$((\${MEMORY_REQUEST_MIB:-1024} * 50 / 1024))
 [ "$hundredths" -ge 25 ] || hundredths=25
 gib=$(printf %d.%02d $((hundredths / 100)) $((hundredths % 100)))
-grep -qs '^[0-9]' /sys/fs/cgroup/memory.max || set -- "$@" --wiredTigerCacheSizeGB "$gib"
+grep -qsxE '[0-9]{1,18}' /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes ||
+  set -- "$@" --wiredTigerCacheSizeGB "$gib"
 `;
 
 const WARN_OF_KERNEL = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))([^0-9]|$)'; then
@@ -16,5 +20,6 @@ fi
 /** The lines of `start` that come just before mongod, whose options are in `$@`. */
 export function fitScript(site: Installation): string {
   const isVersion8 = /:8\b[^/]*$/u.test(String(imageOf(site, 'mongodb')));
-  return `${isVersion8 ? WARN_OF_KERNEL : ''}${SIZE_CACHE}`;
+  // An installation from before `size` existed may need its large cache, and would stall with a smaller one.
+  return `${isVersion8 ? WARN_OF_KERNEL : ''}${site.description.size ? SIZE_CACHE : ''}`;
 }

@@ -9,6 +9,7 @@ import type { Installation } from '../../installation.ts';
 import { digest } from '../../text.ts';
 import type { Manifest } from './manifest.ts';
 import { podTemplate } from './pod-settings.ts';
+import { NEVER_PRUNE } from './root-key.ts';
 
 export const TLS_ROTATOR = 'tls-rotator';
 const DEFAULT_SECRET = 'ingress-tls';
@@ -28,7 +29,7 @@ export function tlsRotatorGroups(site: Installation): [string, Manifest[]][] {
   if (site.description.tls_rotator === undefined) return [];
   requirePackage('"tls_rotator" in colonnade.yaml');
   const all = [
-    ...readShipped<Shipped>('crd'),
+    ...readShipped<Shipped>('crd').map(neverPrune),
     ...readShipped<Permission>('rbac').map((one) => adaptPermission(site, one)),
     ...readShipped<Deployment>('deployment').map((one) => adaptDeployment(site, one)),
   ];
@@ -39,6 +40,12 @@ export function tlsRotatorGroups(site: Installation): [string, Manifest[]][] {
 function readShipped<T>(name: string): T[] {
   const file = path.join(PACKAGE_ROOT, 'infra/kubernetes/tls-rotator', `${name}.yaml`);
   return parseAllDocuments(readFileSync(file, 'utf8'), { merge: true }).map((document) => document.toJS());
+}
+
+/** Deleting the definition would delete every IngressTLS in the cluster. */
+function neverPrune(shipped: Shipped): Shipped {
+  const metadata = { ...shipped.metadata, annotations: NEVER_PRUNE };
+  return { ...shipped, metadata };
 }
 
 function adaptPermission({ description }: Installation, shipped: Permission): Permission {
