@@ -131,6 +131,7 @@ test('only the first crypto-kms creates keys, and an extra one leaves none on it
   const { start, at } = await openFolder(t);
   const said = (pod: number) => start({}, 'crypto-kms', pod).stdout;
   assert.match(said(0), /kms-state.cjs new/u);
+  assert.match(said(1), /^COLONNADE_WAIT_FOR_SETUP=true$/mu);
   assert.doesNotMatch(said(1), /kms-state.cjs/u);
   const usesVolume = (pod: number) => said(pod).includes(`KMS_STATE_DIR=${at('crypto-kms')}\n`);
   assert.deepEqual([usesVolume(2), usesVolume(3)], [true, false]);
@@ -149,8 +150,9 @@ test("a hook-runner's number gives it its role, unless its policies would outgro
   assert.equal(roleOf(0, { streams, instances: { 'hook-runner': 2 } }), 'first');
 });
 
-test('an extra audit-sink says why it does not run', async (t) => {
-  const { start } = await openFolder(t);
+test('an extra audit-sink says why it does not run, and blocks no drain', async (t) => {
+  const { start, render } = await openFolder(t);
+  assert.equal(render({}).find('PodDisruptionBudget', 'audit-sink').spec.minAvailable, 1);
   assert.match(start({}, 'audit-sink', 0).stdout, /^AUDIT_LOG_COPY=false/mu);
   assert.match(start({}, 'audit-sink', 1).stdout, /^AUDIT_LOG_COPY=true/mu);
   const { status, stderr } = start({}, 'audit-sink', 2);
