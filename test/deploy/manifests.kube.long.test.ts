@@ -62,9 +62,14 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   const recovery = [await makeRecoveryKey(operator.at('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
   const instances = { 'hook-runner': 2, 'pillar-merger': 20, events: 2 };
+  const entrance = { address: '198.51.100.1', allow: ['192.0.2.0/24'] };
+  const outside = {
+    bridge: { ...entrance, type: 'NodePort', port: 30_380 },
+    exchange: { ...entrance, type: 'ExternalIP' },
+  };
   const manifests = await deploy(
     'colonnade:2',
-    { root_key, instances },
+    { root_key, instances, exchange: true, outside },
     '--recovery-key recovery --delete-plain-key',
   );
   assert.equal(await copies(), '');
@@ -90,7 +95,7 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   });
   await apply(named('ServiceAccount', 'default'));
   const workloads = manifests.filter(({ spec }) => spec?.template ?? spec?.jobTemplate);
-  assert.equal(workloads.length, 13);
+  assert.equal(workloads.length, 15);
   for (const { metadata, spec } of workloads) {
     const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
     assert.deepEqual(
