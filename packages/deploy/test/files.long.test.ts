@@ -447,7 +447,7 @@ test('deploy files does not replace a lost secret unless asked to', async (t) =>
   site.secrets.put('root-key', '');
   assert.throws(write, /too short for a root key/u);
   rmSync(site.secrets.path(''), { recursive: true });
-  assert.throws(write, /root-key is missing/u);
+  assert.throws(write, /the folder .*secrets is missing/u);
 });
 
 test('a new installation gets a bridge key, but an upgraded one does not', async (t) => {

@@ -14,6 +14,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { reachCluster, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE } from '../src/backup/manifest.ts';
 import { openInstallation } from '../src/installation.ts';
+import { addMaster } from '../src/masters.ts';
 import { writePrivate } from '../src/secrets.ts';
 import { digest, quote } from '../src/text.ts';
 import { writeFiles } from '../src/write-files.ts';
@@ -29,12 +30,12 @@ async function createFolder(t: TestContext) {
   const at = (name: string) => path.join(dir.path, name);
   const read = (name: string) => readFileSync(at(name), 'utf8');
   const objectsIn = (name: string) => parseAllDocuments(read(`out/${name}`)).map((one) => one.toJS());
-  const open = (told: string[] = []) =>
+  const open = (told: string[] = [], createSecrets = true) =>
     openInstallation(at('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
       say: (text) => told.push(text),
-      createSecrets: true,
+      createSecrets,
     });
   /** @returns the command's messages */
   const render = (changes: object = {}) => {
@@ -111,6 +112,47 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     await sh(ROTATE);
     assert.match(render(), new RegExp(`delete secret --ignore-not-found crypto-kms ${name}$`, 'u'));
     assert.equal(secretOf(name), undefined);
+  });
+
+  test('announce a new installation until a run succeeds', async (t) => {
+    const { render, sh } = await createFolder(t);
+    await sh('rm -r secrets out');
+    assert.throws(() => render({ pods: { limits: { memory: '64Mi' } } }), /Raise the limit/u);
+    assert.match(render(), /^Creating a new installation.*$/u);
+    assert.equal(render(), '');
+  });
+
+  test('warn when they replace those of another root key, but not after a rotation', async (t) => {
+    const { render, sh, open, at } = await createFolder(t);
+    await sh(`${ROTATE}; rm .root-key-ids`);
+    assert.doesNotMatch(render(), /another root key/u);
+    await sh(`${ROTATE}; rm old-root-key`);
+    assert.equal(render(), '');
+    await sh('rm -r secrets out/*.yaml');
+    writeFiles(open(), at('out2'));
+    assert.match(render(), /^warning: .*gitops was written with another root key/u);
+  });
+
+  test('ask for the secrets folder in a fresh clone, and never for hosts', async (t) => {
+    const { render, sh, open, at } = await createFolder(t);
+    await sh('rm secrets/root-key');
+    assert.throws(render, /root-key is missing.*Restore the file/u);
+    await sh('rm -r secrets');
+    await assert.rejects(addMaster(open([], false), 'x'), /restore the folder(?!.*deploy recover)/u);
+    const root_key = { recovery: [`age1${'q'.repeat(58)}`], wrap: 'false', unwrap: 'false' };
+    assert.throws(() => render({ root_key }), /the folder .*secrets is missing.*Restore the folder/u);
+    assert.throws(() => writeFiles(open(), at('out2')), /is missing(?!.*deploy recover)/u);
+  });
+
+  test('take only the labels that Kubernetes accepts', async (t) => {
+    const { render } = await createFolder(t);
+    for (const field of ['labels', 'node_selector']) {
+      for (const team of ['platform team', '-a', 'a'.repeat(64)])
+        assert.throws(() => render({ pods: { [field]: { team } } }), /pods\.\w+\.team: must be/u);
+      for (const key of ['my team', 'Example.com/a', 'a/b/c'])
+        assert.throws(() => render({ pods: { [field]: { [key]: 'a' } } }), /not a valid label name/u);
+    }
+    render({ pods: { labels: { 'example.com/My_team': 'A.b-c', empty: '', long: 'a'.repeat(63) } } });
   });
 
   test('let git commit a kustomization that shows changed settings, but no secrets', async (t) => {
