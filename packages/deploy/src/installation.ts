@@ -103,7 +103,7 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
   const ports = portsOf(description.ports);
   const { hosts = [], url = `https://${hosts[0]}:${ports.proxy}` } = description;
   const dir = path.dirname(path.resolve(file));
-  const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets);
+  const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets, description.kubernetes);
   return {
     ...caller,
     description,

@@ -1,14 +1,21 @@
 // `deploy files` cannot ask an installation which secrets it uses, so the `secrets` folder keeps a list of them.
-import { globSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
 import { isAuthority } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
-import { hasRootKey, isRotationRequested } from './root-key/keys.ts';
+import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Lists the file names, one per line. */
 const LIST = '.used';
+
+/** Holds the ID of a new root key until a run has written files with it. */
+export const UNUSED_KEY = '.unused-root-key-id';
+
+/** Whether `deploy files` has created the root key, but has not succeeded since. */
+export const isKeyUnused = (site: Installation): boolean =>
+  site.secrets.has(UNUSED_KEY) && site.secrets.get(UNUSED_KEY) === findKeyId(site, 'root-key');
 
 /**
  * @param wasWritten whether an earlier run wrote the target folder
@@ -20,9 +27,13 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
   const hadOldKey = secrets.find(LIST)?.split('\n').includes('old-root-key.id');
   if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
+  const key = site.description.root_key === undefined ? 'root-key' : 'root-key.age';
+  const [missing, kind] = existsSync(secrets.path(''))
+    ? [secrets.path(key), 'file']
+    : [`the folder ${secrets.path('')}`, 'folder'];
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was written: ${secrets.path('root-key')} is missing, and a new key could not decrypt any secret. Restore the file. For a new installation, start in an empty folder`,
+    `nothing was written: ${missing} is missing, and a new root key could not decrypt any secret. Restore the ${kind}. For a new installation, start in an empty folder`,
   );
 }
 
@@ -30,11 +41,8 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
  * Runs `make`, which creates missing secrets.
  * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
  */
-export function withKeptSecrets<T>(
-  { secrets, say }: Installation,
-  renewed: readonly string[],
-  make: () => T,
-): T {
+export function withKeptSecrets<T>(site: Installation, renewed: readonly string[], make: () => T): T {
+  const { secrets, say } = site;
   const list = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(LIST)?.split('\n');
   const before = list();
@@ -56,7 +64,7 @@ export function withKeptSecrets<T>(
     );
   }
   // This folder was created by an earlier release or by `apply`.
-  if (used === undefined && before.includes('redis-merger') && created.length > 0)
+  if (used === undefined && before.includes('redis-merger') && created.length > 0 && !isKeyUnused(site))
     say(
       `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );

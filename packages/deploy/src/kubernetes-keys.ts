@@ -10,6 +10,23 @@ const zName = z
   .regex(/^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/u, 'must be a Kubernetes name, in lowercase');
 const zNames = z.array(zName, 'must be a list of names, such as [one, two]');
 const zStrings = z.record(z.string(), z.string());
+const LABEL_WORD = '[A-Za-z0-9](?:[\\w.-]{0,61}[A-Za-z0-9])?';
+const DNS_WORD = '[a-z0-9](?:[a-z0-9-]*[a-z0-9])?';
+const LABEL_NAME = new RegExp(`^(?:(?=.{1,253}/)${DNS_WORD}(?:\\.${DNS_WORD})*/)?${LABEL_WORD}$`, 'u');
+const LABEL_VALUE = new RegExp(`^(?:${LABEL_WORD})?$`, 'u');
+const zLabels = z.record(
+  z.string().regex(LABEL_NAME),
+  z
+    .string()
+    .regex(
+      LABEL_VALUE,
+      'must be at most 63 letters, digits, "-", "_" or ".", with a letter or digit at each end',
+    ),
+  {
+    error: ({ code }) =>
+      code === 'invalid_key' ? 'is not a valid label name, such as team or example.com/team' : undefined,
+  },
+);
 const zRanges = z.array(
   z.union([z.cidrv4(), z.cidrv6()], 'must be a range such as 10.1.0.0/16, or 10.1.2.3/32 for one address'),
   'must be a list of ranges, such as [10.1.0.0/16]',
@@ -45,14 +62,14 @@ const zToleration = z.strictObject({
 });
 
 const zPods = z.strictObject({
-  node_selector: zStrings.optional(),
+  node_selector: zLabels.optional(),
   tolerations: z
     .array(zToleration, 'must be a list, such as [{key: dedicated, operator: Exists}]')
     .optional(),
   pull_secrets: zNames.optional(),
   priority_class: zName.optional(),
   storage_class: zName.optional(),
-  labels: zStrings.optional(),
+  labels: zLabels.optional(),
   annotations: zStrings.optional(),
   user: z
     .string()

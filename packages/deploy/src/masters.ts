@@ -11,6 +11,7 @@ import { readInstalled } from './hosts/installed.ts';
 import { adviseOnMissingHosts, noteMissingHosts } from './hosts/missing.ts';
 import { addressesOf, hostsOf, type Installation, instancesOf, reachable } from './installation.ts';
 import { retry } from './retry.ts';
+import { orRecover } from './secrets.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
@@ -153,7 +154,7 @@ export async function checkMastersKept(site: Installation, held: readonly Creden
  * Without that file, it is sealed if the installation has a key.
  * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
-export function bridgeKeyOf({ secrets }: Installation, master: string): string | undefined {
+export function bridgeKeyOf({ secrets, description }: Installation, master: string): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
   const earlier = secrets.find(`masters/${master}/colonnade.conf`);
   if (earlier === undefined) return publicKey;
@@ -161,7 +162,7 @@ export function bridgeKeyOf({ secrets }: Installation, master: string): string |
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file, or run "colonnade deploy recover"`,
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${orRecover(description.kubernetes)}`,
   );
 }
 

@@ -28,8 +28,15 @@ export const makeRootKey = (): string => randomBytes(32).toString('base64');
 /** A wrapped key is binary, so it is passed around as base64. */
 const isBinary = (name: string) => name.endsWith('.wrapped');
 
-/** @param mayCreate false for commands that only use an installation, where a new secret would be useless */
-export function openSecrets(dir: string, mayCreate: boolean): Secrets {
+/** Ends the advice about a lost file. `deploy recover` reads from hosts, so it cannot help in Kubernetes. */
+export const orRecover = (kubernetes: string | undefined): string =>
+  kubernetes === undefined ? ', or run "colonnade deploy recover"' : '';
+
+/**
+ * @param mayCreate false for commands that only use an installation, where a new secret would be useless
+ * @param kubernetes the installation's namespace, if it has one
+ */
+export function openSecrets(dir: string, mayCreate: boolean, kubernetes?: string): Secrets {
   const at = (name: string) => path.join(dir, name);
   const has = (name: string) => existsSync(at(name));
   const put = (name: string, text: string) => {
@@ -40,7 +47,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     if (!has(name) && !mayCreate) {
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is missing: restore the folder that "colonnade deploy" wrote, or run "colonnade deploy recover"`,
+        `${at(name)} is missing: restore the folder that "colonnade deploy" wrote${orRecover(kubernetes)}`,
       );
     }
     if (!has(name)) put(name, create());

@@ -5,7 +5,7 @@ import { seedBridgeKey } from './bridge-keys.ts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
-import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
+import { isKeyUnused, requireKeptRootKey, UNUSED_KEY, withKeptSecrets } from './kept-secrets.ts';
 import { warnOfOldCa } from './master-trust.ts';
 import { missingNamedFiles } from './named-files.ts';
 import { configDir, SERVICES } from './parts.ts';
@@ -13,6 +13,7 @@ import { hasRootKey, ROOT_KEYS, rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { GITOPS, kubernetesFiles } from './runtimes/kubernetes/files.ts';
 import { warnOfFormerKeys } from './runtimes/kubernetes/root-key.ts';
+import { recordedKeyIds } from './runtimes/kubernetes/secrets.ts';
 import { writePrivate } from './secrets.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
 import { below, type Files } from './text.ts';
@@ -37,10 +38,12 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   const { kubernetes } = site.description;
   requireKeptRootKey(site, isOurs);
   checkRootKeys(site);
-  const isNew = !ROOT_KEYS.some((name) => hasRootKey(site, name));
+  const isNew = isKeyUnused(site) || !ROOT_KEYS.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
-  rootKeyIdOf(site);
+  const keyId = rootKeyIdOf(site);
+  // On hosts, `deploy apply` may put the key to use before this command runs again.
+  if (isNew && kubernetes !== undefined) site.secrets.put(UNUSED_KEY, keyId);
   if (isNew)
     site.say(
       `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
@@ -51,6 +54,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
+  if (kubernetes !== undefined) warnOfOtherKey(site, path.join(dir, GITOPS));
   writePrivate(mark, kubernetes === undefined ? IGNORE : IGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [
@@ -60,6 +64,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   for (const name of globSync([...services, `${GITOPS}/*.yaml`], { cwd: dir }))
     rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
+  site.secrets.remove(UNUSED_KEY);
   if (kubernetes !== undefined && !isNew) warnOfFormerKeys(site);
   warnOfOldCa(site);
   warnOfRejectedCa(site);
@@ -67,6 +72,17 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   for (const name of missingNamedFiles(site))
     site.say(`warning: colonnade.yaml names ${name}, which is missing`);
   return files.length;
+}
+
+/** Call this after building the manifests, which records the current keys, and before replacing the earlier ones. */
+function warnOfOtherKey(site: Installation, gitops: string): void {
+  const file = path.join(gitops, 'crypto-kms.yaml');
+  if (!existsSync(file)) return;
+  const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
+  if (id === undefined || recordedKeyIds(site).includes(id)) return;
+  site.say(
+    `warning: ${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of. Unless you meant to replace that installation, do not commit or apply these files: undo the changes, restore its "secrets" folder, and run this command again`,
+  );
 }
 
 function hostFiles(site: Installation): Files {

@@ -2,6 +2,7 @@
 // and NAME.id.
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Installation, isRetiring } from '../installation.ts';
+import { orRecover } from '../secrets.ts';
 import { digest, messageOf } from '../text.ts';
 import { decryptWithRecovery, runProtector } from './programs.ts';
 
@@ -95,7 +96,9 @@ function unprotect(site: Installation, name: RootKeyName): string {
     return decryptWithRecovery(recoveryKey, secrets.get(age), `cannot decrypt ${secrets.path(age)}`);
   const refuse = (why: string) => new ColonnadeError('misconfigured', why);
   if (recoveryKey !== undefined)
-    throw refuse(`${secrets.path(age)} is missing: copy it from a backup, or run "colonnade deploy recover"`);
+    throw refuse(
+      `${secrets.path(age)} is missing: copy it from a backup${orRecover(description.kubernetes)}`,
+    );
   if (description.root_key?.unwrap === undefined || !secrets.has(wrapped))
     throw refuse(`${secrets.path(name)} is protected: add --recovery-key FILE`);
   try {

@@ -2,7 +2,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { publicKeyOf } from '@colonnade/identity';
 import type { Installation } from '../installation.ts';
-import { makeRootKey } from '../secrets.ts';
+import { makeRootKey, orRecover } from '../secrets.ts';
 import { digest, messageOf } from '../text.ts';
 import {
   extensionsOf,
@@ -63,7 +63,7 @@ function requireProtected(site: Installation, name: RootKeyName): void {
     throw refuse(
       secrets.has(name)
         ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
-        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
+        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${orRecover(site.description.kubernetes)}`,
     );
   // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
   if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))

@@ -10,6 +10,9 @@ import { NEVER_PRUNE, secretNameOf } from './root-key.ts';
 /** A file in `secrets` that lists the ID of every root key that the folder has had. */
 const KEY_IDS = '.root-key-ids';
 
+export const recordedKeyIds = ({ secrets }: Installation): string[] =>
+  secrets.find(KEY_IDS)?.match(/\S+/gu) ?? [];
+
 /** `kubectl apply` removes a dropped key from `data`, but not from `stringData`. */
 export function secret(name: string, files: Files): Manifest {
   const data = Object.entries(files).map(([key, text]) => [key, Buffer.from(text).toString('base64')]);
@@ -34,7 +37,7 @@ export function partSecret(site: Installation, part: Part, files: Files, filesDi
  */
 function recordOwner(site: Installation): string {
   const { secrets } = site;
-  const known = secrets.find(KEY_IDS)?.match(/\S+/gu) ?? [];
+  const known = recordedKeyIds(site);
   const ids = [...new Set([...known, ...keyIdsOf(site)])];
   if (ids.length > known.length) secrets.put(KEY_IDS, ids.join('\n'));
   return [...ids, secrets.nkey('operator').publicKey].join('\n');
