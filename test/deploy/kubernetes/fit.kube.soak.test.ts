@@ -88,6 +88,12 @@ colonnade deploy master salt-east`);
     assert.doesNotMatch(await site.run(`kubectl get pods -o '${restarts}'`), / [1-9]\d*$/mu);
   });
 
+  test('recovers after its servers get new addresses', async () => {
+    await site.run('kubectl delete pod mongodb-0 nats-0 redis-0');
+    await site.untilReady();
+    await untilPillar(site);
+  });
+
   test('passes doctor', async () => {
     await site.until(`kubectl delete job look --ignore-not-found; kubectl create job look --from=cronjob/doctor
 kubectl wait job/look --for=jsonpath={.status.conditions[0].status}=True --timeout=5m

@@ -144,4 +144,8 @@ describe('Salt outside a Kubernetes cluster', {
   }
 
   test('every killed pod rejoins', () => site.untilReady());
+
+  test('deleting all pods at once', async (t) => {
+    await underSalt(site, t, () => site.run('kubectl delete pods --all').then(site.untilReady));
+  });
 });

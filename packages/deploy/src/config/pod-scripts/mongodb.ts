@@ -11,13 +11,13 @@ const OP_MSG = 2013;
  * The scripts of a member. Its probe sends `hello` through openssl, because mongosh is far too slow to
  * start. There is no script for stopping, since a primary hands over by itself on SIGTERM.
  */
-export function mongodbScripts(site: Installation): Files {
+export function mongodbScripts(site: Installation, host: string): Files {
   const lastKey = `${stateDir(site, 'mongodb')}/members-key.sha256`;
   return {
     start: `# These keep the probe's connections out of the log. Older versions refuse the second one.
 set -- --setParameter suppressNoTLSPeerCertificateWarning=true
 mongod --version | grep -q '^db version v[4-6][.]' || set -- "$@" --setParameter enableDetailedConnectionHealthMetricLogLines=false
-${fitScript(site)}exec mongod --config ${DIR}/mongod.conf "$@"
+${site.isCluster ? awaitOwnName(host) : ''}${fitScript(site)}exec mongod --config ${DIR}/mongod.conf "$@"
 `,
     ready: `# In an image without openssl, only the startup probe's check of the port applies.
 command -v openssl >/dev/null || exit 0
@@ -41,6 +41,22 @@ echo 'this member is neither the primary nor a secondary that follows one'
 exit 1
 `,
   };
+}
+
+/**
+ * A member whose name doesn't lead to itself at startup counts as removed until another member contacts it, which never
+ * happens if all restarted together. The name is looked up several times, because each name server has its own cache.
+ */
+function awaitOwnName(host: string): string {
+  return `address_of() { getent ahostsv4 "$1" | sed 's/ .*//; 1q'; }
+trap 'exit 143' TERM
+own=$(grep -wF "\${POD_NAME:-none}" /etc/hosts | grep -m1 -o '^[0-9]*[.][0-9.]*') || true
+matches=0
+for _ in $(seq 90); do
+  [ -n "$own" ] && [ $matches -lt 8 ] || break
+  if [ "$(address_of ${host})" = "$own" ]; then matches=$((matches + 1)); else matches=0; sleep 1; fi
+done
+`;
 }
 
 function helloInOctal(): string {

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { bundleOf } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP, LAST_PROVEN } from '../../backup/manifest.ts';
 import { DOCTOR_KEY } from '../../config/sign-in.ts';
-import { type Installation, imageOf, isRetiring, isStateless } from '../../installation.ts';
+import { hostsOf, type Installation, imageOf, isRetiring, isStateless } from '../../installation.ts';
 import {
   configDir,
   DEFAULT_PORTS,
@@ -144,6 +144,9 @@ export function partPod(site: Installation, workload: Workload) {
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
+    // A lone member gives up for good if name servers still have its previous address when it starts.
+    ...(part === 'mongodb' &&
+      !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: hostsOf(site, part) }] }),
     topologySpreadConstraints: spreadOf(workload),
     containers: [container],
     volumes: [
