@@ -82,6 +82,8 @@ export const PROGRAMS = {
 
 export const CONFIG_ROOT = '/etc/colonnade';
 export const STATE_ROOT = '/var/lib/colonnade';
+/** The temporary folder inside a pod. */
+export const SCRATCH_DIR = '/tmp';
 
 export const isService = (part: Part): part is Service => SERVICES.some((service) => service === part);
 

@@ -1,6 +1,6 @@
 // All pods of a service share their files, so that kubectl can add more. Each takes its role from its number.
 import { hostsOf, type Installation } from '../../installation.ts';
-import type { Service } from '../../parts.ts';
+import { SCRATCH_DIR, type Service } from '../../parts.ts';
 
 const READ_NUMBER = `number=\${POD_NAME##*-}\n`;
 
@@ -32,7 +32,7 @@ fi
  * instead, but then scaling to zero would delete every copy.
  */
 function chooseKeyFolder({ isCluster }: Installation): string {
-  return `[ "$number" -lt ${isCluster ? 3 : 1} ] || [ -e "$KMS_STATE_DIR/stream-copy.json" ] || KMS_STATE_DIR=/tmp/state\n`;
+  return `[ "$number" -lt ${isCluster ? 3 : 1} ] || [ -e "$KMS_STATE_DIR/stream-copy.json" ] || KMS_STATE_DIR=${SCRATCH_DIR}/state\n`;
 }
 
 /**

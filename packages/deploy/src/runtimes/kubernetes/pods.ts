@@ -10,6 +10,7 @@ import {
   isService,
   type Part,
   partOf,
+  SCRATCH_DIR,
   STATE_ROOT,
   type Workload,
 } from '../../parts.ts';
@@ -26,7 +27,6 @@ export const NAME_LABEL = 'app.kubernetes.io/name';
 export const IN_POD = bundleOf('in-pod');
 export const SITE_FILE = '/site/colonnade.yaml';
 export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
-export const SCRATCH_DIR = '/tmp';
 export const BEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 type Volume = { name: string; mountPath: string; [source: string]: unknown };
