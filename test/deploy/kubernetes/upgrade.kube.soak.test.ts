@@ -95,8 +95,9 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     await moved.run('colonnade deploy master salt-east');
     await waitFor('the secret in Salt', async () => (await askSalt(moved)).password === PASSWORD, PATIENTLY);
     for (const pod of [0, 1]) {
-      const log = `${await cluster.volumeOf('restored', `state-audit-sink-${pod}`)}/audit-sink/audit.log`;
-      await moved.run(`grep -q billing ${log}; colonnade audit verify --log ${log}`);
+      const dir = `${await cluster.volumeOf('restored', `state-audit-sink-${pod}`)}/audit-sink`;
+      // A restore rotates the log.
+      await moved.run(`zgrep -q billing ${dir}/audit-*; colonnade audit verify --log ${dir}/audit.log`);
     }
     // The inbox is replicated in the background, and a replica of any stream can lag briefly.
     async function hasAllCopies(): Promise<boolean> {
