@@ -139,15 +139,16 @@ test('only the first crypto-kms creates keys, and an extra one leaves none on it
   assert.ok(usesVolume(3), 'an existing copy must stay current');
 });
 
-test("a hook-runner's number gives it its role, unless its policies would outgrow the stream", async (t) => {
-  const { start, at } = await openFolder(t);
-  const roleOf = (pod: number, keys = {}) =>
-    /^HOOKS_FAILOVER=(.+)/mu.exec(start(keys, 'hook-runner', pod).stdout)?.[1];
+test("a hook-runner's number gives it its role, and failover is optional unless standbys are configured", async (t) => {
+  const { start } = await openFolder(t);
+  const roleOf = (pod: number) => /^HOOKS_FAILOVER=(.+)/mu.exec(start({}, 'hook-runner', pod).stdout)?.[1];
   assert.deepEqual([roleOf(0), roleOf(1), roleOf(10)], ['first', 'standby', 'standby']);
-  writePrivate(at('hook-runner/state/share/large'), Buffer.alloc(9 * 2 ** 20));
-  const streams = { hook_history_mib: 16 };
-  assert.equal(roleOf(0, { streams }), undefined);
-  assert.equal(roleOf(0, { streams, instances: { 'hook-runner': 2 } }), 'first');
+  const isOptional = (pod: number, keys = {}) =>
+    start(keys, 'hook-runner', pod).stdout.includes('HOOKS_FAILOVER_OPTIONAL=true');
+  assert.deepEqual(
+    [isOptional(0), isOptional(1), isOptional(0, { instances: { 'hook-runner': 2 } })],
+    [true, false, false],
+  );
 });
 
 test('an extra audit-sink says why it does not run, and blocks no drain', async (t) => {

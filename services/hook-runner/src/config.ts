@@ -85,6 +85,10 @@ export const hookRunnerSettings = {
   failover: optionalSetting('HOOKS_FAILOVER', oneOf(['first', 'standby']), {
     help: 'For runners on several hosts: `first` on one, `standby` on the others. Needs `HOOKS_HISTORY_COPY`. `colonnade deploy` sets it',
   }),
+  isFailoverOptional: setting('HOOKS_FAILOVER_OPTIONAL', trueOrFalse, {
+    help: 'When `HOOK_HISTORY` is full, give up failover instead of failing generations or removing history. `colonnade deploy` sets it for a single runner in Kubernetes',
+    default: 'false',
+  }),
   onStandbys: setting('HOOKS_ON_STANDBYS', trueOrFalse, {
     help: 'Run `external-event` hooks on standbys too. Set it on every runner. Needs `HOOKS_HISTORY_COPY`',
     default: 'false',

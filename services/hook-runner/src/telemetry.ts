@@ -258,6 +258,10 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
         { minions },
         'no standby can take over, because the accepted policies do not fit in the history stream: raise streams.hook_history_mib and restart hook-runner',
       ),
+    failoverEnded: () =>
+      logger.warn(
+        'no standby can take over, because the history stream is full: if you need one, raise streams.hook_history_mib and restart hook-runner',
+      ),
     policiesNotRead: (minion: string, error: unknown) =>
       logger.error(
         { minion, err: error },

@@ -21,6 +21,17 @@ import { PATIENT, prepareHosts } from './hosts.ts';
 const UNREADABLE =
   "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner";
 
+const OPTIONAL = { HOOKS_FAILOVER: 'first', HOOKS_FAILOVER_OPTIONAL: 'true' };
+
+const noise = (bytes: number) => randomBytes(bytes).toString('base64');
+
+/** Records 20 runs, whose output comes to more than 1 MiB. */
+async function fillHistory(hosts: Awaited<ReturnType<typeof prepareHosts>>): Promise<void> {
+  await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
+  for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
+  await waitFor('the hooks', async () => (await hosts.out()).length === 20, PATIENT);
+}
+
 test('NATS rejects single and batched rows from a leader whose lease was taken over', async () => {
   await using hosts = await prepareHosts(new Map());
   const bus = await hosts.bus.as('hook-runner');
@@ -91,7 +102,6 @@ test('no standby can lead until the leader has read every accepted policy', asyn
 });
 
 test('a full copy loses its oldest history, never an accepted policy', async () => {
-  const noise = (bytes: number) => randomBytes(bytes).toString('base64');
   const large = noise(400_000);
   await using hosts = await prepareHosts(new Map([['served-0', large]]), { historyBytes: 2 ** 20 });
   await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
@@ -105,9 +115,7 @@ test('a full copy loses its oldest history, never an accepted policy', async () 
   );
   assert.match(failed[0]?.reason ?? '', /raise streams\.hook_history_mib/u);
 
-  await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
-  for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
-  await waitFor('the hooks', async () => (await hosts.out()).length === 20, PATIENT);
+  await fillHistory(hosts);
   const bus = await hosts.bus.as('hook-runner');
   const outside = serialize(['../outside', deflateRawSync('{}\n{}')]);
   await bus.putEntry(`${HOOK_HISTORY_PREFIX}.accepted.99`, outside, {});
@@ -117,4 +125,32 @@ test('a full copy loses its oldest history, never an accepted policy', async () 
   assert.ok(!existsSync(`${hosts.dir}/b/outside`), 'a row has led out of the policy folders');
   assert.ok((await hosts.history()).length < 20);
   assert.ok((await bus.readStreamEnds(HOOK_HISTORY_STREAM)).bytes < 0.95 * 2 ** 20);
+});
+
+test('optional failover ends instead of failing a generation, also after a restart', async () => {
+  await using hosts = await prepareHosts(new Map([['served-0', noise(400_000)]]), { historyBytes: 2 ** 20 });
+  const first = await hosts.start(hosts.envOf('a', OPTIONAL));
+  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.change();
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  const grow = async (minion: string) => {
+    const large = noise(400_000);
+    await hosts.change({ [minion]: large });
+    assert.ok((await hosts.onDisk('a', minion)) === large, `${minion} has no policies`);
+    await hosts.untilRoles({ a: 'leader', b: 'unfit' });
+  };
+  await grow('served-1');
+  await first[Symbol.asyncDispose]();
+  await hosts.start(hosts.envOf('a', OPTIONAL));
+  await grow('served-2');
+});
+
+test('optional failover ends instead of shortening the history', async () => {
+  await using hosts = await prepareHosts(new Map([['served-0', 'first']]), { historyBytes: 2 ** 20 });
+  await hosts.start(hosts.envOf('a', OPTIONAL));
+  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await fillHistory(hosts);
+  await hosts.change();
+  assert.equal((await hosts.history()).length, 20);
+  await hosts.untilRoles({ a: 'leader', b: 'unfit' });
 });

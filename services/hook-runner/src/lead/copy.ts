@@ -10,6 +10,7 @@ import { pause } from '@colonnade/service-kit';
 import { type NextRound, startJobs } from '@colonnade/service-kit/jobs';
 import { DELETED, type HistoryRow } from '../store/history-rows.ts';
 import type { RunStore } from '../store/run-store.ts';
+import type { CopyLink } from '../store/shared-policies.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type HeldLease, leaseLost } from './lease.ts';
 import { createSpace } from './space.ts';
@@ -22,17 +23,13 @@ const HEADER_BYTES = 1024;
 const RELEASE_MS = 2000;
 
 /** The leader's copy of its store in HOOK_HISTORY. */
-export type Copy = AsyncDisposable & {
-  /**
-   * Resolves once all changes so far are stored in the stream.
-   * @throws ColonnadeError `unavailable` if leadership ends first
-   */
-  flush(): Promise<void>;
-  /** The space available for accepted policies. */
-  policyBytes(): number;
-  /** Makes the release invite a standby to take over at once, instead of waiting for this runner to restart. */
-  handOver(): void;
-};
+export type Copy = AsyncDisposable &
+  CopyLink & {
+    /** Makes the release invite a standby to take over at once, instead of waiting for this runner to restart. */
+    handOver(): void;
+  };
+
+type Failover = 'off' | 'optional' | 'required';
 
 type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
 
@@ -43,11 +40,13 @@ type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telem
  */
 export function startCopy(
   { bus, store, lease, telemetry }: CopyParts,
-  options: { maxBytes: number; hasStandbys: boolean; stopWaiting: AbortSignal },
+  options: { maxBytes: number; failover: Failover; stopWaiting: AbortSignal },
 ): Copy {
+  const failover = trackFailover({ store, lease, telemetry }, options.failover);
   const space = createSpace(options.maxBytes, {
     readSize: () => bus.readStreamEnds(HOOK_HISTORY_STREAM),
     async dropHistory(bytes) {
+      if (failover.giveUp()) return false;
       const gone = store.rows.forgetOldest(bytes);
       await lease.write(gone.map(entryOf));
       if (gone.length > 0) telemetry.historyShortened();
@@ -65,17 +64,19 @@ export function startCopy(
     // Skip any row that is too large for a message, so that it does not block the others.
     const mostBytes = Math.min(LIMITS.natsPayloadBytes, space.policyBytes()) - HEADER_BYTES;
     const rows = all.filter(({ payload }) => payload.length < mostBytes);
-    if (options.hasStandbys) await space.makeRoomFor(rows);
+    if (failover.isOn()) await space.makeRoomFor(rows);
     await lease.write(rows.map(entryOf));
   };
   const sendChanges = async (): Promise<NextRound> => {
     await lease.renewIfDue();
+    if (failover.isEnding()) await failover.end();
     const wereAny = await store.rows.sendChanged(ROWS_AT_ONCE, send, space.roundBytes());
     endRound();
     return wereAny ? 'more' : undefined;
   };
   const flush = async (): Promise<void> => {
-    const isSent = store.rows.watchChanges();
+    const areRowsSent = store.rows.watchChanges();
+    const isSent = () => areRowsSent() && !failover.isEnding();
     while (!isSent() && !ended.aborted) {
       jobs.sendChanges.wake();
       await round.promise;
@@ -102,7 +103,8 @@ export function startCopy(
   };
   return {
     flush,
-    policyBytes: space.policyBytes,
+    policyBytes: () => (failover.isOn() ? space.policyBytes() : undefined),
+    giveUpFailover: failover.giveUp,
     handOver() {
       isHandedOver = true;
     },
@@ -111,6 +113,27 @@ export function startCopy(
       // If the lease cannot be released, it simply expires.
       await Promise.race([release().catch(telemetry.copyFailed), pause(RELEASE_MS, lease.lost)]);
       lease[Symbol.dispose]();
+    },
+  };
+}
+
+/** Policies stay shared until NATS has the lease that says otherwise, so a standby never takes over with stale ones. */
+function trackFailover({ store, lease, telemetry }: Omit<CopyParts, 'bus'>, first: Failover) {
+  let state: Failover | 'ending' = first;
+  return {
+    isOn: () => state !== 'off',
+    isEnding: () => state === 'ending',
+    giveUp(): boolean {
+      if (state !== 'optional') return state !== 'required';
+      state = 'ending';
+      lease.amend({ has_policies: false });
+      return true;
+    },
+    async end(): Promise<void> {
+      await lease.renewIfDue();
+      state = 'off';
+      telemetry.failoverEnded();
+      store.generations.shared.restart();
     },
   };
 }

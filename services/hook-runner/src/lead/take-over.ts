@@ -15,7 +15,7 @@ import type { Claim } from './stand-by.ts';
 const FOLDERS_AT_ONCE = 8;
 
 type Parts = {
-  config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'refreshKeepMs'>;
+  config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'isFailoverOptional' | 'refreshKeepMs'>;
   bus: Bus;
   store: RunStore;
   dateGuard: DateWatch;
@@ -40,9 +40,10 @@ export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSig
   if (claim.isFirst && messages === 1) store.rows.untrack();
   store.lineage.noteLeased();
   await trackChanges({ ...parts, lease });
-  const hasStandbys = config.failover !== undefined;
-  const copy = startCopy({ ...parts, lease }, { maxBytes, hasStandbys, stopWaiting });
-  store.attach({ flush: copy.flush, policyBytes: hasStandbys ? copy.policyBytes : undefined });
+  const need = config.isFailoverOptional ? 'optional' : 'required';
+  const failover = config.failover === undefined ? 'off' : need;
+  const copy = startCopy({ ...parts, lease }, { maxBytes, failover, stopWaiting });
+  store.attach(copy);
   return copy;
 }
 
@@ -57,6 +58,7 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
   if (config.failover === undefined) return;
   let [tooLarge, unreadable] = [0, 0];
   await forEachAtOnce(await listFolders(config.stateDir), FOLDERS_AT_ONCE, async (minion) => {
+    if (!shared.isOn()) return;
     const folders = policyFolders(config.stateDir, minion.master, minion.id);
     const packed = await repairFolders(folders)
       .then(() => packPolicy(folders.current))
@@ -70,7 +72,7 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
   if (tooLarge > 0) telemetry.policiesNotShared(tooLarge);
   if (tooLarge > 0 || unreadable > 0) return;
   await store.copied();
-  claim.lease.amend({ has_policies: true });
+  if (shared.isOn()) claim.lease.amend({ has_policies: true });
 }
 
 /** Rebuilds the refresh queue, whose files were on the previous leader's host. */

@@ -1,11 +1,21 @@
 import type { Database, Durability, Write } from './database.ts';
 import { type MinionName, nameOf } from './touches.ts';
 
-/**
- * The leader's link to its copy. `policyBytes` returns the space for accepted policies, and is undefined if there are
- * no standbys.
- */
-export type CopyLink = { flush(): Promise<void>; policyBytes: (() => number) | undefined };
+/** The leader's link to its copy. */
+export type CopyLink = {
+  /**
+   * Resolves once all changes so far are stored in the stream.
+   * @throws ColonnadeError `unavailable` if leadership ends first
+   */
+  flush(): Promise<void>;
+  /** Returns the space for accepted policies, or undefined if they are not shared. */
+  policyBytes(): number | undefined;
+  /**
+   * Ends failover if it is optional. After the next `flush`, no standby can take over.
+   * @returns false if failover is required
+   */
+  giveUpFailover(): boolean;
+};
 
 /** `packed` is undefined unless the minion's master has `serve: generation`. */
 export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
@@ -20,7 +30,7 @@ export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
 const ROW_BYTES = 200;
 
 export function createSharedPolicies(db: Database, write: Write, link: () => CopyLink | undefined) {
-  const isOn = () => link()?.policyBytes !== undefined;
+  const isOn = () => link()?.policyBytes() !== undefined;
   const bytesOf = (where: string, ...params: string[]) =>
     db.get<{ n: number }>(
       `SELECT total(length(packed) + ${ROW_BYTES}) AS n FROM accepted ${where}`,
@@ -32,7 +42,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     const name = nameOf(minion);
     const next =
       used - bytesOf('WHERE minion = ?', name) + (packed === undefined ? 0 : packed.length + ROW_BYTES);
-    if (next > used && next > (link()?.policyBytes?.() ?? 0)) return undefined;
+    if (next > used && next > (link()?.policyBytes() ?? 0)) return undefined;
     if (packed === undefined) db.run('DELETE FROM accepted WHERE minion = ?', name);
     else {
       const sql =
@@ -48,7 +58,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     isOn,
     /** Resolves once all changes so far are stored in the stream. */
     copied: async (): Promise<void> => await link()?.flush(),
-    /** @returns the minions whose policies do not fit into the stream */
+    /** @returns the minions whose policies must not be activated, because they do not fit into the stream */
     accept(all: readonly Acceptance[], durability?: Durability): MinionName[] {
       const refused: MinionName[] = [];
       let used = usedBytes ?? bytesOf('');
@@ -60,7 +70,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
         }
       }, durability);
       usedBytes = used;
-      return refused;
+      return refused.length > 0 && link()?.giveUpFailover() ? [] : refused;
     },
     /**
      * Discards all shared data. If there are standbys, it then shares the active digests that a generation has already

@@ -36,17 +36,11 @@ function chooseKeyFolder({ isCluster }: Installation): string {
 }
 
 /**
- * The first runner shares its policies, because a standby may be added at any time. Generations fail if those don't
- * fit in the stream, so a runner with that many works alone, unless colonnade.yaml asks for standbys.
+ * The first runner shares its policies, because a standby may be added at any time. Unless colonnade.yaml asks for
+ * standbys, it does so only while the stream has room.
  */
 function chooseFailover(site: Installation): string {
   const role = 'export HOOKS_FAILOVER=first\n[ "$number" = 0 ] || HOOKS_FAILOVER=standby\n';
   if (hostsOf(site, 'hook-runner').length > 1) return role;
-  const roomMib = Math.floor(site.description.streams.hook_history_mib / 2);
-  return `${role}policies=$HOOKS_STATE_DIR/share
-if [ "$number" = 0 ] && [ -d "$policies" ] && [ "$(du -sm --apparent-size --exclude=rules.archive "$policies" | cut -f1)" -gt ${roomMib} ]; then
-  echo 'No standby can take over, because the policies may not fit in NATS. To add one, raise streams.hook_history_mib in colonnade.yaml.' >&2
-  unset HOOKS_FAILOVER
-fi
-`;
+  return `${role}[ "$number" != 0 ] || export HOOKS_FAILOVER_OPTIONAL=true\n`;
 }
