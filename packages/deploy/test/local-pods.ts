@@ -30,13 +30,12 @@ export async function openLocalSite(
   return { ...site, ports };
 }
 
-/** @param programs a folder to add to the PATH */
 export async function createPod(
   owned: AsyncDisposableStack,
   part: string,
   index: number,
   files: Files,
-  programs = '/usr/sbin',
+  variables: NodeJS.ProcessEnv = {},
 ) {
   const root = owned.use(await tempDir('pod')).path;
   const address = `127.0.0.${index + 1}`;
@@ -53,7 +52,7 @@ export async function createPod(
     await mkdir(folder, { recursive: true });
   for (const [name, text] of Object.entries(files))
     await writeFile(`${dir}/${name}`, localize(text), { mode: 0o600 });
-  const env = { ...process.env, PATH: `${programs}:${process.env.PATH}` };
+  const env = { ...process.env, PATH: `/usr/sbin:${process.env.PATH}`, ...variables };
   const run = (script: string) =>
     promisify(execFile)('sh', ['-e', `${dir}/${script}`], { env }).catch((cause) => {
       throw new Error(`${script} failed: ${cause.stdout}${cause.stderr}`, { cause });

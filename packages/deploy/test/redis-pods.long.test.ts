@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -66,7 +66,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
       const cli = script.replaceAll('bin/redis-server', 'bin/redis-cli').replace('$0', () => server);
       await writeFile(path.join(site.dir, 'redis-cli'), cli, { mode: 0o755 });
     }
-    return `${site.dir}:${path.dirname(server)}`;
+    return `${site.dir}:${path.dirname(server)}:${process.env.PATH}`;
   }
 
   before(async () => {
@@ -76,10 +76,10 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
       'sentinel',
       'proxy',
     ]);
-    const programs = await findPrograms();
+    const PATH = await findPrograms();
     for (const part of ['redis', 'sentinel'] as const) {
       for (const [index, host] of hostsOf(site, part).entries()) {
-        const pod = await createPod(owned, part, index, filesOf(site, { part, host }), programs);
+        const pod = await createPod(owned, part, index, filesOf(site, { part, host }), { PATH });
         for (const file of ['secret/owner', 'state/.owner']) await writeFile(`${pod.root}/${file}`, 'ours\n');
         await mountUsers(pod);
         await pod.start();
@@ -164,3 +164,40 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     await untilSettled();
   });
 });
+
+for (const size of ['small', 'standard']) {
+  test(`an image without redis-cli passes its probes, and restarts for new users (${size})`, async () => {
+    await using owned = new AsyncDisposableStack();
+    const site = await openLocalSite(owned, { size, images: { redis: 'redis:7.0' } }, ['redis', 'sentinel']);
+    const PATH = path.join(site.dir, 'bin');
+    await mkdir(PATH);
+    for (const name of await readdir('/usr/bin'))
+      if (!name.startsWith('redis')) await symlink(`/usr/bin/${name}`, `${PATH}/${name}`);
+    const server = (await findForTests('redis')).path;
+    await writeFile(`${PATH}/redis-server`, `#!/bin/sh\nexec '${server}' "$@"\n`, { mode: 0o755 });
+    const create = (part: 'redis' | 'sentinel') =>
+      createPod(owned, part, 0, filesOf(site, { part, host: String(hostsOf(site, part)[0]) }), {
+        PATH,
+        FILES_DIGEST: 'ours',
+      });
+    const pod = await create('redis');
+    const users = `${redisUsers(site).join('\n')}\n`;
+    await writeFile(`${pod.root}/state/.owner`, 'ours');
+    async function probeWith(changes: object): Promise<void> {
+      const files = { owner: 'ours', digest: 'ours', '0.users.acl': `${users}user new off\n`, ...changes };
+      for (const [name, text] of Object.entries(files)) await writeFile(`${pod.root}/secret/${name}`, text);
+      for (const probe of ['alive', 'ready']) await pod.run(probe);
+    }
+    const untilLogged = (text: string) => waitFor(text, async () => (await pod.log()).includes(text));
+    await pod.start();
+    await untilLogged('Ready to accept');
+    for (const changes of [{ '0.users.acl': users }, { owner: 'theirs' }, { digest: 'newer' }])
+      await probeWith(changes);
+    await assert.rejects(probeWith({}), /restarts to load its users/u);
+    await untilLogged('ready to exit');
+    if (!site.isCluster) return;
+    await pod.run('stop');
+    const sentinel = await create('sentinel');
+    for (const script of ['alive', 'ready', 'stop']) await sentinel.run(script);
+  });
+}

@@ -16,7 +16,8 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
   const site = await openLocalSite(owned, { size }, [part, 'natsMonitor', 'natsRoutes']);
   const host = String(hostsOf(site, part)[0]);
   const program = part === 'nats' ? (await findForTests('nats')).path : await findMongod();
-  const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), path.dirname(program));
+  const PATH = `${path.dirname(program)}:${process.env.PATH}`;
+  const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), { PATH });
   await pod.start();
   const untilLogged = (text: string) =>
     waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });

@@ -1,7 +1,7 @@
 // The scripts with which Redis and Sentinel pods start, report their state, and stop.
 import { hostsOf, type Installation } from '../../installation.ts';
 import { configDir } from '../../parts.ts';
-import { HAS_OWN_SECRET } from '../../runtimes/kubernetes/start.ts';
+import { HAS_CURRENT_SECRET, HAS_OWN_SECRET } from '../../runtimes/kubernetes/start.ts';
 import type { Files } from '../../text.ts';
 import { BRIDGE, redisStart } from '../redis.ts';
 
@@ -10,6 +10,8 @@ const DIR = configDir('redis');
 const MOUNTED_USERS = '/secret/0.users.acl';
 /** Long enough for the Sentinels to notice a dead primary and replace it. */
 const FAILOVER_S = 15;
+/** In an image without redis-cli, a running server counts as healthy, and does not hand over. */
+const PASS_WITHOUT_CLI = 'command -v redis-cli >/dev/null || exit 0\n';
 
 /** The scripts of one Redis server, and the passwords that they use. */
 export function redisScripts(site: Installation, host: string): Files {
@@ -18,22 +20,22 @@ export function redisScripts(site: Installation, host: string): Files {
   const common = {
     'admin-password': secrets.get('redis-admin'),
     functions: redisFunctions(site, host) + (isCluster ? sentinelFunctions(site) : ''),
-    alive: script('redis PING\n'),
+    start: script(`echo $$ >${DIR}/pid\n`, redisStart(site, host, isCluster ? askForRole(site) : '')),
+    alive: script(PASS_WITHOUT_CLI, 'redis PING\n'),
+    ready: script(LOAD_USERS, PASS_WITHOUT_CLI, isCluster ? REQUIRE_SYNC : 'redis PING | grep -x PONG\n'),
   };
-  if (!isCluster) return { ...common, ready: script(LOAD_USERS, 'redis PING | grep -x PONG\n') };
+  if (!isCluster) return common;
   return {
     ...common,
     'sentinel-password': secrets.get('sentinel'),
-    start: script(redisStart(site, host, askForRole(site))),
-    ready: script(LOAD_USERS, REQUIRE_SYNC),
-    stop: script(HAND_OVER),
+    stop: script(PASS_WITHOUT_CLI, HAND_OVER),
   };
 }
 
 /** The scripts of one Sentinel, and the password that they use. */
 export function sentinelScripts(site: Installation): Files {
   const dir = configDir('sentinel');
-  const script = (steps: string): string => `sentinel() {
+  const script = (steps: string): string => `${PASS_WITHOUT_CLI}sentinel() {
   REDISCLI_AUTH=$(cat ${dir}/sentinel-password) timeout 5 ${cliOf(site, 'sentinel')} --user colonnade-sentinel -h 127.0.0.1 "$@"
 }
 ${steps}`;
@@ -102,6 +104,12 @@ esac
 const LOAD_USERS = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
 cd ${DIR}
 if ! cmp -s ${MOUNTED_USERS} users.acl && ${HAS_OWN_SECRET}; then
+  if ! command -v redis-cli >/dev/null; then
+    # If other files have changed too, the rollout restarts this pod in its turn.
+    ${HAS_CURRENT_SECRET} || exit 0
+    kill "$(cat pid)"
+    fail 'the image has no redis-cli, so this server restarts to load its users'
+  fi
   cat ${MOUNTED_USERS} >next.acl
   answers=$({
     grep -vxFf users.acl next.acl | sed '/^user colonnade-admin /d; s/^user/ACL SETUSER/'

@@ -9,6 +9,9 @@ export const OWNER_FILE = `${STATE_ROOT}/.owner`;
 /** A shell condition: the mounted Secret and the pod's volume belong to the same installation. */
 export const HAS_OWN_SECRET = `grep -qxFf /secret/owner ${OWNER_FILE}`;
 
+/** A shell condition: the mounted Secret was written with the pod's manifest. */
+export const HAS_CURRENT_SECRET = 'grep -qsxF "$FILES_DIGEST" /secret/digest';
+
 /** Volumes from 0.5.0 have no owner file. That release's Secret is never overwritten, so its CA identifies them. */
 export const FORMER_CA = {
   mount: { name: 'former', mountPath: '/former', readOnly: true },
@@ -29,7 +32,7 @@ export const FILES_DIGEST = {
  * manifest that is late. The signal is repeated, because process 1 misses it until it has a handler. The kubelet
  * would turn `$$` into `$`.
  */
-const RESTART_ON_MATCH = `is_current() { grep -qsxF "$FILES_DIGEST" /secret/digest; }
+const RESTART_ON_MATCH = `is_current() { ${HAS_CURRENT_SECRET}; }
 if ! is_current; then
   echo "The Secret was not written with this pod's manifest. The pod will restart when they match." >&2
   (until is_current; do sleep 5; done; while kill \${$}; do sleep 45; done) &
