@@ -10,9 +10,11 @@ import {
 } from '../../config/gateway.ts';
 import { type Installation, imageOf } from '../../installation.ts';
 import { digest } from '../../text.ts';
+import { httpProbe } from './lifecycle.ts';
 import { type Manifest, manifest } from './manifest.ts';
 import { podTemplate } from './pod-settings.ts';
 import { POD, securityContext, selectorOf, spreadOf } from './pods.ts';
+import { requestsOf } from './resources.ts';
 import { secret } from './secrets.ts';
 
 /** How long a load balancer may take to notice that a node has gained or lost its gateway. */
@@ -87,7 +89,7 @@ function podServices(site: Installation, entrance: Entrance): Manifest[] {
 }
 
 function gatewayPod(site: Installation) {
-  const get = (path: string) => ({ httpGet: { path, port: site.ports.proxy }, timeoutSeconds: 5 });
+  const get = (path: string) => httpProbe(path, site.ports.proxy);
   const container = {
     name: GATEWAY,
     image: imageOf(site, 'proxy'),
@@ -98,7 +100,7 @@ function gatewayPod(site: Installation) {
     readinessProbe: get('/'),
     livenessProbe: { ...get('/'), failureThreshold: 6 },
     lifecycle: { preStop: { exec: { command: ['sleep', String(BALANCER_S)] } } },
-    resources: { requests: { cpu: site.isCluster ? '100m' : '25m', memory: '64Mi' } },
+    resources: { requests: requestsOf(site, 'proxy') },
     securityContext,
     volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
   };

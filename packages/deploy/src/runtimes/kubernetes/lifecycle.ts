@@ -9,7 +9,7 @@ import { digest, type Files } from '../../text.ts';
  */
 const DNS_TTL_S = 30;
 
-const get = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
+export const httpProbe = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
 const run = (part: Part, script: string) => ({
   exec: { command: ['/bin/sh', '-e', `${configDir(part)}/${script}`] },
 });
@@ -39,13 +39,13 @@ export function restartDigestOf(part: Part, files: Files): string {
   return digest(Object.fromEntries(read));
 }
 
-/** Of the servers, only MongoDB tolerates a bare TCP probe. The others log each one as a TLS error. */
+/** Only MongoDB gets a bare TCP probe, because the other servers would log each one as a TLS error. */
 function checksOf(part: Part): { alive: object; ready: object } {
   const port = DEFAULT_PORTS[part];
-  if (isService(part)) return { alive: get('/healthz', port), ready: get('/readyz', port) };
+  if (isService(part)) return { alive: httpProbe('/healthz', port), ready: httpProbe('/readyz', port) };
   if (isNats(part)) {
     const monitor = DEFAULT_PORTS[`${part}Monitor`];
-    return { alive: get('/', monitor), ready: get('/healthz', monitor) };
+    return { alive: httpProbe('/', monitor), ready: httpProbe('/healthz', monitor) };
   }
   const probe = (script: string) => ({ ...run(part, script), timeoutSeconds: 10 });
   return { alive: part === 'mongodb' ? { tcpSocket: { port } } : probe('alive'), ready: probe('ready') };

@@ -144,7 +144,7 @@ export function partPod(site: Installation, workload: Workload) {
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
-    // A lone member gives up for good if name servers still have its previous address when it starts.
+    // A lone member never joins its replica set if name servers still have its previous address when it starts.
     ...(part === 'mongodb' &&
       !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: hostsOf(site, part) }] }),
     topologySpreadConstraints: spreadOf(workload),

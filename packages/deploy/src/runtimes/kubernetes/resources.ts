@@ -11,6 +11,7 @@ const STANDARD_MIB: Partial<Record<Consumer, number>> = {
   mongodb: 1024,
   nats: 512,
   'pillar-merger': 512,
+  proxy: 64,
   sentinel: 32,
 };
 const SMALL_MIB: Partial<Record<Consumer, number>> = {
@@ -18,11 +19,13 @@ const SMALL_MIB: Partial<Record<Consumer, number>> = {
   nats: 256,
   'pillar-api': 256,
   'pillar-merger': 256,
+  proxy: 64,
 };
 const SMALL_MILLICORES: Partial<Record<Consumer, number>> = {
   mongodb: 100,
   'pillar-api': 100,
   'pillar-merger': 100,
+  proxy: 25,
 };
 
 export function requestsOf({ isCluster }: Installation, consumer: Consumer): Requests {
