@@ -176,7 +176,8 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site.until(`${HOOK_RUNS} | grep -x 3`);
     const log = `${await cluster.volumeOf('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
     await site.until(`grep third ${log}`);
-    await site.run(`grep first ${log}; colonnade audit verify --log ${log}`);
+    // A restore rotates the log.
+    await site.run(`zgrep -q first $(dirname ${log})/audit-*; colonnade audit verify --log ${log}`);
     const report = await runDoctor(site);
     assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
     assert.match(report, /^ok +backup +the last one is from/mu);

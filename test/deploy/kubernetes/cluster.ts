@@ -16,6 +16,8 @@ const IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
 
 export type Cluster = AsyncDisposable & {
   dir: string;
+  /** The node's root folder on this machine. */
+  root: string;
   /** The administrator's kubeconfig file, which works on the outside machines. */
   kubeconfig: string;
   /** Runs a command as root on the node, and returns its output. */
@@ -46,6 +48,7 @@ function clusterOf(node: NodeAccess, started: AsyncDisposableStack): Cluster {
   const sh = shellOn(node, { namespace: node.namespace, address: NODE_ADDRESS });
   return {
     dir: node.dir,
+    root: node.root,
     kubeconfig: path.join(node.root, KUBECONFIG),
     sh,
     addOutsideMachine: () => startOutsideMachine(node.dir, node.namespace),

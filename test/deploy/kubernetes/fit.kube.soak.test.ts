@@ -3,14 +3,16 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
+import { PROGRAMS, SCRATCH_DIR } from '../../../packages/deploy/src/parts.ts';
+import { skipWithoutGo } from '../../support/go.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { untilPillar } from './salt.ts';
+import { startMetricsServer } from './metrics-server.ts';
+import { underSalt, untilPillar } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
-const SCALABLE =
-  'deployment/pillar-api deployment/pillar-merger statefulset/crypto-kms statefulset/hook-runner';
+const AUTOSCALED = ['deployment/pillar-api', 'deployment/pillar-merger', 'statefulset/crypto-kms'];
+const SCALABLE = `${AUTOSCALED.join(' ')} statefulset/hook-runner`;
 const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
 const smallFor = ({ range }: Site) => ({
@@ -131,19 +133,13 @@ END`);
     await site.run(`kubectl scale ${SCALABLE} --replicas=2`);
     await site.untilReady();
     await untilPillar(site);
-    await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS}
-kubectl wait --for=condition=AbleToScale hpa/crypto-kms hpa/pillar-api hpa/pillar-merger`);
+    await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS}`);
   });
 
   test('an extra audit-sink says why it does not run, and blocks no eviction', async () => {
     await site.run('kubectl scale statefulset/audit-sink --replicas=2');
     await site.until('kubectl describe pod audit-sink-1 | grep "a log has only one writer"');
-    for (const name of ['audit-sink-0', 'audit-sink-1']) {
-      const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
-      await site.run(
-        `echo '${eviction}' | kubectl create --raw '/api/v1/namespaces/small/pods/${name}/eviction?dryRun=All' -f -`,
-      );
-    }
+    for (const pod of ['audit-sink-0', 'audit-sink-1']) await site.evict(pod, '?dryRun=All');
     await site.run('kubectl scale statefulset/audit-sink --replicas=1');
   });
 
@@ -170,6 +166,33 @@ kubectl scale ${SCALABLE} --replicas=1`);
     await untilLeads(site, 'hook-runner-0');
     await untilPillar(site);
     await site.until('colonnade health');
+  });
+
+  test('autoscalers add a pod beside a busy one, and remove it afterward', {
+    skip: skipWithoutGo(),
+  }, async (t) => {
+    await using _metrics = await startMetricsServer(cluster);
+    const untilPods = (workload: string, count: string) =>
+      site.until(`kubectl get ${workload} -o jsonpath={.spec.replicas} | grep -x '${count}'`);
+    await site.until('kubectl wait --for=condition=ScalingActive hpa --all');
+    await underSalt(site, t, async () => {
+      for (const workload of AUTOSCALED) {
+        await untilPods(workload, '1');
+        const name = path.basename(workload);
+        const pod = (await site.run(`kubectl get pods -l app.kubernetes.io/name=${name} -o name`)).trim();
+        const flag = `${SCRATCH_DIR}/busy`;
+        await site.run(
+          `kubectl exec ${pod} -- sh -c ': >${flag}; while [ -e ${flag} ]; do :; done >/dev/null 2>&1 &'`,
+        );
+        await untilPods(workload, '[23]');
+        await site.run(`kubectl exec ${pod} -- rm ${flag}`);
+        await site.untilReady();
+      }
+      // By default, Kubernetes waits five minutes before it removes a pod.
+      const soon = JSON.stringify({ spec: { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } } });
+      await site.run(`kubectl patch $(kubectl get hpa -o name) -p '${soon}'`);
+      for (const workload of AUTOSCALED) await untilPods(workload, '1');
+    });
   });
 
   test('moves to an outside MongoDB through a restore, but not in place', async () => {

@@ -45,13 +45,6 @@ describe('Salt outside a Kubernetes cluster', {
       `for pod in $(${listPods(part, 'name')}); do if ${IS_PRIMARY[part] ?? 'true'}; then printf $pod; exit; fi; done; false`,
     );
 
-  async function evict(name: string): Promise<void> {
-    const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
-    await site.run(
-      `echo '${eviction}' | kubectl create -f - --raw /api/v1/namespaces/${site.namespace}/pods/${name}/eviction`,
-    );
-  }
-
   /** Even a forced deletion lets a pod begin to hand over, so its processes are killed first. */
   async function kill(pod: string): Promise<void> {
     const id = await site.run(
@@ -124,7 +117,7 @@ describe('Salt outside a Kubernetes cluster', {
   test('evicting one pod of each part at once, including the primaries', async (t) => {
     const pods = await Promise.all(ON_PATH.map(choosePod));
     await underSalt(site, t, async () => {
-      for (const pod of pods) await evict(pod);
+      for (const pod of pods) await site.evict(pod);
       await site.until('! kubectl get pods | grep Terminating');
       await site.untilReady();
     });

@@ -33,6 +33,8 @@ export type Site = Operator &
     /** Writes and applies the manifests, and waits for the rollouts. */
     apply(): Promise<void>;
     untilReady(): Promise<void>;
+    /** Evicts a pod as a drain would, and fails if its budget forbids that. */
+    evict(pod: string, query?: string): Promise<void>;
     /** Repeats a command until it succeeds, and returns its output. */
     until(line: string): Promise<string>;
     login(): Promise<void>;
@@ -72,6 +74,11 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
       }),
     apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.untilReady),
     untilReady: () => untilRolledOut(operator),
+    async evict(name, query = '') {
+      const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
+      const url = `/api/v1/namespaces/${site.namespace}/pods/${name}/eviction${query}`;
+      await site.run(`echo '${eviction}' | kubectl create -f - --raw '${url}'`);
+    },
     until: async (line) => (await waitFor(line, async () => ({ out: await site.run(line) }), PATIENTLY)).out,
     login: async () => void (await site.until(`colonnade login --url ${site.url} <secrets/admin-token`)),
     install: (changes) => install(site, changes),
