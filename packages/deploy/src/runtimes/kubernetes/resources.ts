@@ -1,6 +1,6 @@
 // The CPU, memory and disk space that each pod asks for.
 import { natsSpaceMib } from '../../config/nats.ts';
-import { type Installation, isStateless } from '../../installation.ts';
+import type { Installation } from '../../installation.ts';
 import type { Part } from '../../parts.ts';
 
 type Requests = { cpu: string; memory: string };
@@ -31,7 +31,7 @@ const SMALL_MILLICORES: Partial<Record<Consumer, number>> = {
 export function requestsOf({ isCluster }: Installation, consumer: Consumer): Requests {
   if (!isCluster)
     return { cpu: `${SMALL_MILLICORES[consumer] ?? 50}m`, memory: `${SMALL_MIB[consumer] ?? 128}Mi` };
-  const cpu = consumer !== 'tool' && isStateless(consumer) ? '500m' : '100m';
+  const cpu = consumer === 'pillar-api' || consumer === 'pillar-merger' ? '500m' : '100m';
   const mib = STANDARD_MIB[consumer] ?? 256;
   return { cpu, memory: mib % 1024 === 0 ? `${mib / 1024}Gi` : `${mib}Mi` };
 }
