@@ -13,7 +13,7 @@ const FILES = [
 /** The text that precedes a copy. Anywhere else, a version refers to that particular release, and stays. */
 const PREFIXES = [
   /\bcolonnade[-:]/u,
-  /newName: colonnade, newTag: /u,
+  /\bcolonnade, newTag: /u,
   /^name = "colonnade-salt"\nversion = "/u,
   /^\$ colonnade --version\n/u,
   /^(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger|tls-rotator) {2,}/u,
