@@ -62,7 +62,7 @@ export const ERROR_CODES = [
   'kms_refused',
   /** NATS is not responding, or a stream is full. */
   'bus_unavailable',
-  /** The audit record could not be stored, so nothing was done. */
+  /** The audit record could not be stored, so the request was refused or its response withheld. */
   'audit_unavailable',
   /** Redis is not responding. */
   'redis_unavailable',
