@@ -34,7 +34,8 @@ async function run(store: StoreKind): Promise<Outcome> {
     report: console.error,
   });
   const again = `again: npm run faults -- --seed ${seed} --faults ${faults} --store ${store}`;
-  assert.deepEqual(outcome.violations, [], again);
+  // A diff of thousands of violations would exhaust the memory.
+  assert.deepEqual(outcome.violations.slice(0, 50), [], again);
   assert.equal(outcome.faults, faults);
   assert.ok(outcome.operations.ok > 50 && outcome.operations.merges > 50, again);
   return outcome;
@@ -120,7 +121,7 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
   });
 });
 
-test('detects a missing audit record, a duplicate record, and a gap in the journal', async () => {
+test('detects a missing audit record, a duplicate record, and a gap in the journal, across a rotation', async () => {
   await using dir = await tempDir('faults');
   const log = path.join(dir.path, 'audit.log');
   const stageTimestamp = '2026-01-31T12:00:00.000000Z';
@@ -130,14 +131,16 @@ test('detects a missing audit record, a duplicate record, and a gap in the journ
     requestURI: '/pillars',
     stageTimestamp,
   });
-  await writeFile(log, `${line}\n${line}\n`);
+  const rotated = path.join(dir.path, 'audit-2026-01-31T12-00-00.000.log');
+  for (const file of [rotated, log]) await writeFile(file, `${line}\n`);
   const history = createHistory();
   for (const auditId of ['a', 'b'])
     history.recorded.push({ auditId, stages: ['RequestReceived'], what: 'a write' });
   history.merges.push({ client: 1, minion: 'm1/web', call: 0, return: 1, clock: 1, seen: new Map() });
   await checkRecords(history, log);
-  await writeFile(`${log}.chain`, '{}\ne 1 0 0 x\ne 3 0 0 x\n');
-  await checkJournal(history, `${log}.chain`, 3);
+  await writeFile(`${rotated}.chain`, '{}\ne 1 0 0 x\n');
+  await writeFile(`${log}.chain`, '{}\ne 3 0 0 x\n');
+  await checkJournal(history, log, 3);
   assert.deepEqual(
     history.violations.map(({ kind }) => kind),
     ['record twice', 'lost record', 'lost record', 'audit log'],

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { verifyLog } from '@colonnade/audit-log';
+import { listLogParts, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { waitFor } from '../../support/wait-for.ts';
@@ -27,7 +27,7 @@ export async function checkAuditLog(
     const found: History = { ...history, violations: [] };
     const { fault } = await verifyLog(logPath, await readAnchors(witness));
     if (fault !== undefined) violate(found, 'audit log', JSON.stringify(fault));
-    await checkJournal(found, `${logPath}.chain`, last_seq);
+    await checkJournal(found, logPath, last_seq);
     const lines = await checkRecords(found, logPath);
     return (await readState()).last_seq === last_seq ? { lines, violations: found.violations } : undefined;
   };
@@ -38,9 +38,15 @@ export async function checkAuditLog(
   return lines;
 }
 
+/** Returns the lines of each file, oldest first. A long run on a fast machine fills more than one. */
+async function readParts(logPath: string, kind: 'log' | 'journal'): Promise<string[][]> {
+  const files = (await listLogParts(logPath)).flatMap((part) => part[kind] ?? []);
+  return await Promise.all(files.map(async (file) => (await readFile(file, 'utf8')).match(/[^\n]+/gu) ?? []));
+}
+
 /** Checks that the journal has every sequence number in the stream exactly once, with no gaps. */
-export async function checkJournal(history: History, file: string, lastSeq: number): Promise<void> {
-  const [, ...lines] = (await readFile(file, 'utf8')).trimEnd().split('\n');
+export async function checkJournal(history: History, logPath: string, lastSeq: number): Promise<void> {
+  const lines = (await readParts(logPath, 'journal')).flatMap(([_header, ...entries]) => entries);
   let seq = 0;
   for (const line of lines) {
     const [kind, at] = line.split(' ');
@@ -67,10 +73,7 @@ type Line = {
 
 /** @returns the number of lines in the log */
 export async function checkRecords(history: History, logPath: string): Promise<number> {
-  const lines = (await readFile(logPath, 'utf8'))
-    .trimEnd()
-    .split('\n')
-    .map((line) => JSON.parse(line) as Line);
+  const lines = (await readParts(logPath, 'log')).flat().map((line) => JSON.parse(line) as Line);
   const times = new Map<string, number[]>();
   for (const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } of lines) {
     // crypto-kms records carry the ID of the original request, which may call crypto-kms twice.
