@@ -9,6 +9,16 @@ type Difference = {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    reason: "The test expects the release's own version number.",
+    tests: [
+      {
+        file: 'packages/cli/test/commands-operate.long.test.ts',
+        name: 'in a pipe > status',
+        error: /Input:.*audit-sink +\d+\.\d.*pillar-api +\d+\.\d.*AUDIT\/file +\d/su,
+      },
+    ],
+  },
+  {
     reason:
       "No behavior changed. The test poses as a merger and throws the release's private error class, which today's bus doesn't know.",
     tests: [
