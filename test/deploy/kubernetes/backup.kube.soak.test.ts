@@ -23,6 +23,7 @@ describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
   let cluster: Cluster;
   let site: Site;
   let key: string;
+  let lastSeq = 0;
 
   const replicas = () =>
     site.run(
@@ -49,7 +50,11 @@ process.exitCode = answer.ok ? 0 : 1;`;
       PATIENTLY,
     );
     await post(token, '/events/ack', { receipts: [item.receipt] });
-    return `${/(first|second|third)/u.exec(JSON.stringify(item.event))?.[1]} at ${item.receipt.split('.')[2]}`;
+    // A new inbox would number its events from the start.
+    const seq = Number(item.receipt.split('.')[1]);
+    assert.ok(seq > lastSeq, `event ${seq} came after event ${lastSeq}`);
+    lastSeq = seq;
+    return String(/first|second|third/u.exec(JSON.stringify(item.event)));
   }
 
   before(async () => {
@@ -81,7 +86,7 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
 printf s3cret | colonnade pillar create first --root --secret; colonnade pillar create second --root --value 2`);
     const token = await readFile(site.at('billing/token'), 'utf8');
     ({ key } = await post(token, '/identity/enrol', { secret: 'a'.repeat(64) }));
-    assert.equal(await receive(), 'first at 1');
+    assert.equal(await receive(), 'first');
     await site.until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
     await site.until(`${HOOK_RUNS} | grep 2`);
     assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
@@ -172,7 +177,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.match(await site.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);
     await site.run('colonnade pillar create third --root --value 3');
-    assert.deepEqual([await receive(), await receive()], ['second at 2', 'third at 3']);
+    assert.deepEqual([await receive(), await receive()], ['second', 'third']);
     await site.until(`${HOOK_RUNS} | grep -x 3`);
     const log = `${await cluster.volumeOf('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
     await site.until(`grep third ${log}`);
