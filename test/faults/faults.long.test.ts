@@ -14,7 +14,7 @@ import { checkMerges } from './checks/merges.ts';
 import type { StreamedEvent } from './checks/streams.ts';
 import type { Truth } from './checks/truth.ts';
 import { checkEvents, checkWrites } from './checks/writes.ts';
-import { ABSENT, createHistory, type History, type Merge } from './history.ts';
+import { ABSENT, assertNoViolations, createHistory, type History, type Merge } from './history.ts';
 import { type Outcome, runFaults } from './run.ts';
 import { planFaults } from './schedule.ts';
 import type { StoreKind } from './system.ts';
@@ -34,8 +34,7 @@ async function run(store: StoreKind): Promise<Outcome> {
     report: console.error,
   });
   const again = `again: npm run faults -- --seed ${seed} --faults ${faults} --store ${store}`;
-  // A diff of thousands of violations would exhaust the memory.
-  assert.deepEqual(outcome.violations.slice(0, 50), [], again);
+  assertNoViolations(outcome.violations, again);
   assert.equal(outcome.faults, faults);
   assert.ok(outcome.operations.ok > 50 && outcome.operations.merges > 50, again);
   return outcome;

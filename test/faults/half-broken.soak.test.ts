@@ -5,6 +5,7 @@ import { skipWithoutMongod } from '../support/mongo.ts';
 import { seed } from '../support/seed.ts';
 import { skipWithout } from '../support/servers.ts';
 import { skipWithoutMount } from '../support/small-disk.ts';
+import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
 import type { Choice } from './schedule.ts';
 
@@ -30,6 +31,6 @@ test('a cluster works around a wrong clock, a full disk and broken paths', { ski
     limitMs: Number.POSITIVE_INFINITY,
     report: console.error,
   });
-  assert.deepEqual(violations, []);
+  assertNoViolations(violations);
   assert.equal(faults, FAULTS.length);
 });

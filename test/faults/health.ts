@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { skipWithoutGo } from '../support/go.ts';
 import { seed } from '../support/seed.ts';
 import { skipWithout } from '../support/servers.ts';
+import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
 import { type Choice, sustain } from './schedule.ts';
 
@@ -22,7 +23,7 @@ export function testSustained(faults: readonly Choice[]): void {
         limitMs: Number.POSITIVE_INFINITY,
         report: console.error,
       });
-      assert.deepEqual(violations, []);
+      assertNoViolations(violations);
       assert.ok((checked.outages ?? 0) > 0, 'no client failed for long enough to test health');
     });
   }

@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+
 /** Identifies a value within a run. Every write uses a new ID, and `''` means that there is no value. */
 export type ValueId = string;
 export const ABSENT: ValueId = '';
@@ -100,4 +102,9 @@ export function noteAttempt(history: History, client: string, call: number, isSe
 
 export function violate(history: History, kind: string, detail: string): void {
   history.violations.push({ kind, detail });
+}
+
+/** Shows only the first violations, because a diff of thousands would exhaust the memory. */
+export function assertNoViolations(violations: readonly Violation[], message?: string): void {
+  assert.deepEqual(violations.slice(0, 50), [], message);
 }

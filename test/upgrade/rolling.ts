@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { checkRun } from '../faults/checks/check-run.ts';
 import { CHECKOUT, untilReady } from '../faults/cluster/replicas.ts';
-import { createHistory, type History } from '../faults/history.ts';
+import { assertNoViolations, createHistory, type History } from '../faults/history.ts';
 import { startClients } from '../faults/run.ts';
 import type { StoreKind } from '../faults/system.ts';
 import { canaryOf } from '../faults/workload/estate.ts';
@@ -92,5 +92,7 @@ async function checkLoad(history: History): Promise<void> {
 }
 
 function assertNoFailure({ refusals, violations }: History): void {
-  assert.deepEqual([...violations, ...[...refusals].filter(([kind]) => !RACES.test(kind))], []);
+  assertNoViolations(violations);
+  const failures = [...refusals].filter(([kind]) => !RACES.test(kind));
+  assert.deepEqual(failures, []);
 }
