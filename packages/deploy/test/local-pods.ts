@@ -57,13 +57,16 @@ export async function createPod(
     promisify(execFile)('sh', ['-e', `${dir}/${script}`], { env }).catch((cause) => {
       throw new Error(`${script} failed: ${cause.stdout}${cause.stderr}`, { cause });
     });
+  const log = () => readFile(`${root}/log`, 'utf8');
   let child: Child | undefined;
   owned.defer(async () => void (await child?.stop()));
   return {
     root,
     address,
     run,
-    log: () => readFile(`${root}/log`, 'utf8'),
+    log,
+    untilLogged: (text: string) =>
+      waitFor(text, async () => (await log()).includes(text), { limitMs: 120_000 }),
     untilReady: () => waitFor(`${part}-${index}`, () => run('ready'), { limitMs: 120_000, everyMs: 1000 }),
     async start(): Promise<void> {
       child = await startChild({ command: 'sh', args: ['-e', `${dir}/start`], env, logFile: `${root}/log` });

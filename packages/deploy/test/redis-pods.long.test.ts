@@ -188,13 +188,12 @@ for (const size of ['small', 'standard']) {
       for (const [name, text] of Object.entries(files)) await writeFile(`${pod.root}/secret/${name}`, text);
       for (const probe of ['alive', 'ready']) await pod.run(probe);
     }
-    const untilLogged = (text: string) => waitFor(text, async () => (await pod.log()).includes(text));
     await pod.start();
-    await untilLogged('Ready to accept');
+    await pod.untilLogged('Ready to accept');
     for (const changes of [{ '0.users.acl': users }, { owner: 'theirs' }, { digest: 'newer' }])
       await probeWith(changes);
     await assert.rejects(probeWith({}), /restarts to load its users/u);
-    await untilLogged('ready to exit');
+    await pod.untilLogged('ready to exit');
     if (!site.isCluster) return;
     await pod.run('stop');
     const sentinel = await create('sentinel');

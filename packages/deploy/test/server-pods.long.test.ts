@@ -19,10 +19,8 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
   const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), { PATH });
   await pod.start();
-  const untilLogged = (text: string) =>
-    waitFor(text, async () => (await pod.log()).includes(text), { limitMs: 120_000 });
-  await untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
-  return { site, host, pod, untilLogged };
+  await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
+  return { site, host, pod };
 }
 
 for (const size of ['small', 'standard']) {
@@ -70,9 +68,9 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
 
 test('a NATS pod in a cluster enters lame duck mode before it stops', async () => {
   await using owned = new AsyncDisposableStack();
-  const { pod, untilLogged } = await startPod(owned, 'nats', 'standard');
+  const { pod } = await startPod(owned, 'nats', 'standard');
   await pod.run('stop');
-  await untilLogged('Entering lame duck mode');
+  await pod.untilLogged('Entering lame duck mode');
 });
 
 test('a lone NATS pod is killed, because a graceful stop can drop an acknowledged record', async () => {

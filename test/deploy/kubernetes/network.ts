@@ -46,7 +46,7 @@ export async function startNodeNetwork(namespace: string): Promise<AsyncDisposab
     'link add eth0 up type bridge',
     `address add ${NODE_ADDRESS}/32 dev eth0`,
     `route add ${SERVICE_RANGE} dev eth0`,
-    // As with Calico, packets for a deleted pod get no answer.
+    // Like Calico, silently drop packets sent to a deleted pod.
     `route add blackhole ${POD_RANGE}`,
   );
   return started.move();
