@@ -144,6 +144,7 @@ test('detects a missing audit record, a duplicate record, and a gap in the journ
     history.violations.map(({ kind }) => kind),
     ['record twice', 'lost record', 'lost record', 'audit log'],
   );
+  assert.equal(history.violations.at(-1)?.detail, 'sequence 3 after 1');
 });
 
 test('a seed always produces the same faults, and covers every kind and target before repeating one', () => {
