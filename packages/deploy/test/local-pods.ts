@@ -65,8 +65,8 @@ export async function createPod(
     address,
     run,
     log,
-    untilLogged: (text: string) =>
-      waitFor(text, async () => (await log()).includes(text), { limitMs: 120_000 }),
+    untilLogged: (text: string, limit?: { limitMs: number }) =>
+      waitFor(text, async () => (await log()).includes(text), limit),
     untilReady: () => waitFor(`${part}-${index}`, () => run('ready'), { limitMs: 120_000, everyMs: 1000 }),
     async start(): Promise<void> {
       child = await startChild({ command: 'sh', args: ['-e', `${dir}/start`], env, logFile: `${root}/log` });

@@ -19,7 +19,9 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
   const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), { PATH });
   await pod.start();
-  await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections');
+  await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
+    limitMs: 120_000,
+  });
   return { site, host, pod };
 }
 
@@ -70,7 +72,7 @@ test('a NATS pod in a cluster enters lame duck mode before it stops', async () =
   await using owned = new AsyncDisposableStack();
   const { pod } = await startPod(owned, 'nats', 'standard');
   await pod.run('stop');
-  await pod.untilLogged('Entering lame duck mode');
+  await pod.untilLogged('Entering lame duck mode', { limitMs: 120_000 });
 });
 
 test('a lone NATS pod is killed, because a graceful stop can drop an acknowledged record', async () => {
