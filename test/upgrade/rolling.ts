@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { checkRun } from '../faults/checks/check-run.ts';
@@ -92,7 +91,6 @@ async function checkLoad(history: History): Promise<void> {
 }
 
 function assertNoFailure({ refusals, violations }: History): void {
-  assertNoViolations(violations);
-  const failures = [...refusals].filter(([kind]) => !RACES.test(kind));
-  assert.deepEqual(failures, []);
+  const refused = Array.from(refusals, ([kind, count]) => ({ kind, detail: `refusals: ${count}` }));
+  assertNoViolations([...refused.filter(({ kind }) => !RACES.test(kind)), ...violations]);
 }
