@@ -135,7 +135,8 @@ async function compare(
   small: Estate,
   { repeats, trialMs }: BenchOptions,
 ): Promise<Row> {
-  const found = await inTurns(repeats, trialMs / 4, { ours: () => run(large), floor: () => run(small) });
+  // Some `health` calls wait a second for the other processes, and one of those would fill a shorter round.
+  const found = await inTurns(repeats, trialMs, { ours: () => run(large), floor: () => run(small) });
   const processorMs = async (estate: Estate) => {
     const load = () => drive({ concurrency: 1, ms: trialMs / 2 }, () => run(estate));
     const { all = 0 } = await withProcessorTime(Object.fromEntries(pidsOf(estate).entries()), load);
