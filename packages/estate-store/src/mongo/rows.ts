@@ -116,7 +116,7 @@ export function createRows(tables: Tables, within: object) {
       return found.map(({ _id }) => String(_id));
     },
     async count(table, where, max) {
-      const options = { ...within, hint: indexFor(table, where), limit: max };
+      const options = { ...within, hint: indexFor(table, where), ...(max !== undefined && { limit: max }) };
       return Number(await of(table).countDocuments(filterOf(table, where), options));
     },
     async put(table, record) {

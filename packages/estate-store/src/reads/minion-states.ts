@@ -20,8 +20,6 @@ export type StateFilter =
 
 export type StateReads = ReturnType<typeof createStateReads>;
 
-const COUNT_MAX = 1_000_000;
-
 /** Reads the evidence about minions. Every read ignores the rows of other incarnations. */
 export function createStateReads(read: Read) {
   const ofThis = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
@@ -40,7 +38,7 @@ export function createStateReads(read: Read) {
         return keys.map((key) => ofThis(found.get(key), incarnation));
       }),
     countMinionStates: (incarnation: string, filter: StateFilter) =>
-      read((rows) => rows.count('minion_states', whereOf(incarnation, filter), COUNT_MAX)),
+      read((rows) => rows.count('minion_states', whereOf(incarnation, filter))),
     findMinionStates: (incarnation: string, filter: StateFilter, limit: number) =>
       read((rows) => rows.find('minion_states', { where: whereOf(incarnation, filter), limit })),
     /** Returns the report of each master, in the same order. */

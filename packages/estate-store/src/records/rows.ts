@@ -42,8 +42,8 @@ export type Rows = HistoryRows & {
   has(table: Table, where: Where): Await<boolean>;
   hasMinion(ask: MinionAsk): Await<boolean>;
   findMinionKeys(pick: MinionPick): Await<string[]>;
-  /** Stops counting at `max`. */
-  count(table: Table, where: Where, max: number): Await<number>;
+  /** Stops counting at `max`. Without one, MongoDB spends less time on each row. */
+  count(table: Table, where: Where, max?: number): Await<number>;
   /** Inserts or replaces a whole record. */
   put<T extends RecordTable | 'answers'>(table: T, record: PackedRow<RowOf[T]>): Await<void>;
   putAll<T extends 'minion_states' | 'reports'>(table: T, records: readonly RowOf[T][]): Await<void>;
