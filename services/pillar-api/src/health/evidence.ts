@@ -15,6 +15,7 @@ import {
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
+import { watchMasterSizes } from '../minions/counts.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
 import { watchSilence } from '../minions/states/silence.ts';
 import type { Events } from '../telemetry.ts';
@@ -83,7 +84,9 @@ export async function collectEvidence(sources: Sources, keep: Keep, call: Call) 
     read('The store', store.readOutbox(1)),
     read(
       'The store',
-      keep(watchSilence)(findHearing(survey ?? NO_SURVEY, gap)).then(() => readFleet(store, gap)),
+      keep(watchSilence)(findHearing(survey ?? NO_SURVEY, gap))
+        .then(keep(watchMasterSizes))
+        .then((sizes) => readFleet(store, sizes, gap)),
     ),
     read('The store', examineSubscribers(sources, keep(trackInboxes))),
     read('The store', expectOptionalServices(store, services)),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, hooksGenerations, hooksHistory, startCall, type Vitals } from '@colonnade/contracts';
-import { openSqliteStore } from '@colonnade/estate-store';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
@@ -11,10 +11,15 @@ import { reportHealth } from './report.ts';
 
 type Given = { vitals?: Partial<Vitals>[]; survey?: object; bus?: object; store?: object; parts?: object };
 
-/** Examines an empty store, and a bus on which only hook-runner answers. */
+/** Examines an empty store once. */
 async function examine(given: Given) {
   await using dir = await tempDir('examine');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  return await examinerOf(store, given)();
+}
+
+/** Returns a function that examines the store, and a bus on which only hook-runner answers. */
+function examinerOf(store: object, given: Given) {
   const metrics = createMetrics('pillar-api');
   const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
   const survey = {
@@ -25,21 +30,24 @@ async function examine(given: Given) {
     notes: { certificates: [], placement: [], minimums: {} },
     ...given.survey,
   };
-  const examination = await createExaminer({
+  const examiner = createExaminer({
     store: { ...store, ...given.store },
     bus: { survey: async () => survey, request: async () => ({ events: [], generations: [] }), ...given.bus },
-    config: { outboxMaxAgeMs: 1000, masterSilenceS: 0 },
+    config: { outboxMaxAgeMs: 1000, masterSilenceS: 0, minionsPerMaster: 2 },
     events: { examined: createHealthTelemetry(metrics), jobFailed() {} },
     evidence: { gap() {} },
     generator: { lastPass() {} },
     findEmergencies: async () => [],
     findStuckProtections: async () => [],
     ...given.parts,
-  } as unknown as Parameters<typeof createExaminer>[0])(startCall(60_000));
-  const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
-  const titlesOf = (name: string) =>
-    report.problems.filter(({ check }) => check === name).map((one) => one.title);
-  return { ...report, titlesOf, metrics: await metrics.render() };
+  } as unknown as Parameters<typeof createExaminer>[0]);
+  return async () => {
+    const examination = await examiner(startCall(60_000));
+    const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
+    const titlesOf = (name: string) =>
+      report.problems.filter(({ check }) => check === name).map((one) => one.title);
+    return { ...report, titlesOf, metrics: await metrics.render() };
+  };
 }
 
 test('a rejected minion is listed once, but has the series of both checks', async () => {
@@ -188,4 +196,32 @@ test('the limits of the whole installation warn before they refuse anything', as
     await examineAt(0.85),
     /850 of its 1000 schemas.*2550 of its 3000 sign-ins.*1743 of its 2048 KiB.*TOKENS_KEEP_DAYS/u,
   );
+});
+
+test('minions are counted once for all checks, and again only after one has changed', async (t) => {
+  await using dir = await tempDir('examine');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const counting = t.mock.method(store, 'countMinions').mock;
+  const examiner = examinerOf(store, {});
+  const look = async () => {
+    counting.resetCalls();
+    const { minions, warnings } = await examiner();
+    const full = String(warnings).match(/\w+(?= has 2 of its 2 minions)/gu);
+    return { total: minions?.unknown, full, reads: counting.callCount() };
+  };
+  const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 't', atMs: 1 });
+  for (const [master, ids] of Object.entries({ east: ['a'], west: ['a', 'b'] })) {
+    const record = { id: master, envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
+    await write({ kind: 'master.put', expect: 'absent', record });
+    for (const id of ids)
+      await write({
+        kind: 'minion.put',
+        expect: 'absent',
+        record: { master, id, collections: [], registeredBy: 't' },
+      });
+  }
+  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 2 });
+  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 0 });
+  await write({ kind: 'minion.delete', master: 'west', id: 'b', expect: undefined });
+  assert.deepEqual(await look(), { total: 2, full: null, reads: 2 });
 });

@@ -19,7 +19,7 @@ export const fillingLimits: Check<Seen> = {
   async run(seen) {
     const fills: Fill[] = [];
     for (const master of await seen.store.listMasters())
-      fills.push(...(await measureMinions(seen, master)), ...(await measureTokens(seen, master)));
+      fills.push(...measureMinions(seen, master), ...(await measureTokens(seen, master)));
     for await (const service of everyRow(seen.store.listServices))
       fills.push(...(await measureEnrollments(seen, service)));
     fills.push(await measureSchemas(seen), await measureSignIns(seen), measureKmsState(seen));
@@ -36,12 +36,9 @@ export const adviseRoom = (master: string): string =>
   `Delete retired minions with "colonnade minion delete ${master} --unseen 30d", or raise MINIONS_PER_MASTER.`;
 
 /** The limit applies only to automatic registration. */
-async function measureMinions(
-  { store, config }: Seen,
-  { id, onUnknownMinion }: MasterRecord,
-): Promise<Fill[]> {
-  if (onUnknownMinion === 'refuse') return [];
-  const count = await store.countMinions({ master: id });
+function measureMinions({ fleet, config }: Seen, { id, onUnknownMinion }: MasterRecord): Fill[] {
+  const count = fleet?.sizes.get(id);
+  if (onUnknownMinion === 'refuse' || count === undefined) return [];
   const advice = `At the limit, new hosts get no pillar. ${adviseRoom(id)}`;
   return [{ holder: `master ${id}`, things: 'minions', count, limit: config.minionsPerMaster, advice }];
 }

@@ -5,6 +5,7 @@ import { runChecks } from '@colonnade/bus/health-checks';
 import type { MinionFault, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { watchMasterSizes } from '../minions/counts.ts';
 import type { Gap } from '../minions/states/evidence.ts';
 import { noteMinions } from '../minions/states/record.ts';
 import type { Seen } from './evidence.ts';
@@ -43,7 +44,7 @@ async function start() {
     refusals = [] as RedisRefusal[],
   } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
-    const fleet = await readFleet(store, gap, nowMs);
+    const fleet = await readFleet(store, await watchMasterSizes({ store })(), gap, nowMs);
     const config = { masterSilenceS: silenceHours * 3600 };
     const seen = { store, fleet, config, vitals: [{ redis_refusals: refusals }] } as unknown as Seen;
     const checks = CHECKS.filter(({ name }) => OF_FLEET.includes(name));

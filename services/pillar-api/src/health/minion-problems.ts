@@ -11,8 +11,9 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
+import type { MasterSizes } from '../minions/counts.ts';
 import type { Gap } from '../minions/states/evidence.ts';
-import { noteMinions, readClock } from '../minions/states/record.ts';
+import { noteMinions } from '../minions/states/record.ts';
 import { findSilence } from '../minions/states/silence.ts';
 import { shownState } from '../minions/states/view.ts';
 
@@ -29,13 +30,19 @@ const MINIONS_NAMED = 5;
 const DETAIL_CHARS = 3000;
 
 /** Counts the minions in each state, from indexes alone. @throws ColonnadeError `unavailable` */
-export async function readFleet(store: EstateStore, gap: Gap | undefined, nowMs = Date.now()) {
-  const { incarnation, tick } = await readClock(store);
+export async function readFleet(
+  store: EstateStore,
+  { clock, counts: sizes }: MasterSizes,
+  gap: Gap | undefined,
+  nowMs = Date.now(),
+) {
+  const { incarnation, tick } = clock;
   const sample = (filter: StateFilter) => readSample(store, incarnation, filter);
-  const masters = (await store.listMasters()).map(({ id }) => id);
+  const masters = [...sizes.keys()];
+  const total = [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const [reports, states] = await Promise.all([
     store.getMasterReports(incarnation, masters),
-    countStates(store, incarnation, gap !== undefined),
+    countStates(store, incarnation, total, gap !== undefined),
   ]);
   for (const master of masters.filter((_, index) => findSilence(reports[index], nowMs) !== undefined)) {
     const count = await store.countMinionStates(incarnation, { state: 'current', master });
@@ -47,10 +54,10 @@ export async function readFleet(store: EstateStore, gap: Gap | undefined, nowMs 
   // A master only seems silent if its mergers can't report that they have answered it.
   const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const counts = { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) };
-  return { nowMs, incarnation, tick, masters, reports, counts, gap, isHeard, sample };
+  return { nowMs, incarnation, tick, masters, sizes, reports, counts, gap, isHeard, sample };
 }
 
-async function countStates(store: EstateStore, incarnation: string, hasGap: boolean) {
+async function countStates(store: EstateStore, incarnation: string, total: number, hasGap: boolean) {
   const counts: Record<MinionStateName, number> = {
     current: 0,
     behind: 0,
@@ -61,14 +68,11 @@ async function countStates(store: EstateStore, incarnation: string, hasGap: bool
   const known = (['current', 'behind', 'failed', 'rejected'] as const).filter(
     (state) => shownState(state, hasGap) === state,
   );
-  const [all = 0, ...some] = await Promise.all([
-    store.countMinions(),
-    ...known.map((state) => store.countMinionStates(incarnation, { state })),
-  ]);
+  const some = await Promise.all(known.map((state) => store.countMinionStates(incarnation, { state })));
   for (const [index, state] of known.entries()) counts[state] = some[index] ?? 0;
   counts.unknown = Math.max(
     0,
-    some.reduce((rest, count) => rest - count, all),
+    some.reduce((rest, count) => rest - count, total),
   );
   return counts;
 }

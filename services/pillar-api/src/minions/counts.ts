@@ -10,17 +10,36 @@ import type { Filled } from '../http/pages.ts';
 import { readerOfReach } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
+type Counted<T> = { clock: Clock; counts: T };
+export type MasterSizes = Counted<ReadonlyMap<string, number>>;
 
-/** Returns a function that counts minions. It recounts only after a minion, master or collection has changed. */
 export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promise<Counts> {
-  let last: { clock: Clock; counts: Counts } | undefined;
+  const count = cacheCounts(estate, countMinions);
+  return async () => (await count()).counts;
+}
+
+/** Returns a function that counts each master's minions from an index, which is much faster than reading them. */
+export function watchMasterSizes(estate: Pick<Estate, 'store'>): () => Promise<MasterSizes> {
+  return cacheCounts(estate, async (store) => {
+    const sizes = new Map<string, number>();
+    for (const { id } of await store.listMasters()) sizes.set(id, await store.countMinions({ master: id }));
+    return sizes;
+  });
+}
+
+/** The returned function recounts only after a minion, master or collection has changed. */
+function cacheCounts<T>(
+  estate: Pick<Estate, 'store'>,
+  count: (store: Estate['store']) => Promise<T>,
+): () => Promise<Counted<T>> {
+  let last: Counted<T> | undefined;
   return async () => {
     const known = last;
     const { clock, changed } = await readChanges(estate.store, known?.clock);
     const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task|inventory):/u.test(key));
-    const counts = isSame && known !== undefined ? known.counts : await countMinions(estate.store);
+    const counts = isSame && known !== undefined ? known.counts : await count(estate.store);
     last = { clock, counts };
-    return counts;
+    return last;
   };
 }
 
