@@ -198,7 +198,7 @@ test('the limits of the whole installation warn before they refuse anything', as
   );
 });
 
-test('minions are counted once for all checks, and again only after one has changed', async (t) => {
+test('minions are counted once for all checks, and again only after a minion or master has changed', async (t) => {
   await using dir = await tempDir('examine');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const counting = t.mock.method(store, 'countMinions').mock;
@@ -210,7 +210,7 @@ test('minions are counted once for all checks, and again only after one has chan
     return { total: minions?.unknown, full, reads: counting.callCount() };
   };
   const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 't', atMs: 1 });
-  for (const [master, ids] of Object.entries({ east: ['a'], west: ['a', 'b'] })) {
+  for (const [master, ids] of Object.entries({ east: ['a'], west: ['a', 'b'], spare: [] })) {
     const record = { id: master, envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
     await write({ kind: 'master.put', expect: 'absent', record });
     for (const id of ids)
@@ -220,8 +220,10 @@ test('minions are counted once for all checks, and again only after one has chan
         record: { master, id, collections: [], registeredBy: 't' },
       });
   }
-  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 2 });
+  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 3 });
   assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 0 });
   await write({ kind: 'minion.delete', master: 'west', id: 'b', expect: undefined });
+  assert.deepEqual(await look(), { total: 2, full: null, reads: 3 });
+  await write({ kind: 'master.delete', id: 'spare', expect: undefined });
   assert.deepEqual(await look(), { total: 2, full: null, reads: 2 });
 });
