@@ -1,7 +1,7 @@
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { writeEstate } from '../../support/stack.ts';
 import type { BenchOptions, Row } from '../figure.ts';
-import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+import { askForPillar, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../parts/bench-stack.ts';
 import { prepareOpening } from '../parts/opening.ts';
 import { startSiblings } from '../parts/siblings.ts';
 import { measureSubject } from './subject.ts';
@@ -52,7 +52,7 @@ async function measureApi(
   call: (api: ApiClient) => Promise<unknown>,
 ): Promise<Row[]> {
   await using owned = new AsyncDisposableStack();
-  const { stack, api, addMaster } = owned.use(await startBenchStack('sqlite'));
+  const { stack, api, addMaster } = owned.use(await startBenchStack('sqlite', 1, NO_RATE_LIMIT));
   await addMaster('m1');
   await fillBenchEstate(api, 'm1');
   await writeEstate(api).collection('spare');
