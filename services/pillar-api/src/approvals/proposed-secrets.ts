@@ -39,14 +39,14 @@ function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boole
 
 /**
  * Returns a pillar as it is now and as an open proposal would write it, along with the proposal's tick. An outdated
- * proposal's pillar is returned as it was proposed.
+ * proposal's pillar is returned as it was proposed. `since` is the estate's tick when the proposal was made.
  * @throws ColonnadeError `not_found` | `conflict` if the proposal has ended | errors from crypto-kms
  */
 export async function readProposedPillar(
   parts: ReplayParts,
   id: string,
   pid: string,
-): Promise<Sides & { tick: number }> {
+): Promise<Sides & { tick: number; since: number }> {
   const { store } = parts.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
@@ -62,7 +62,8 @@ export async function readProposedPillar(
   } = standing.outdated === undefined ? await withReplayed(parts, own, standing.overtaken) : own;
   const sides = mutation && (await sidesOf(store, mutation));
   if (sides === undefined) throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
-  return { ...sides, before: (await store.getPillar(pid)) ?? sides.before, tick: proposal.tick };
+  const { since = proposal.tick } = readProposal(proposal);
+  return { ...sides, before: (await store.getPillar(pid)) ?? sides.before, tick: proposal.tick, since };
 }
 
 /** `before` is the version that the mutation is based on, which may have been replaced, moved or deleted since. */

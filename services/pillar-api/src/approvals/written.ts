@@ -11,6 +11,7 @@ import {
 import type { Mutation, PillarVersion } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
+import { createPastTargets } from '../auth/past-targets.ts';
 import { selectOn } from '../auth/rights.ts';
 import { writtenPidOf } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -56,9 +57,12 @@ export async function readWritten(
   const mayRead = await selectOn(principal, 'estate:read');
   const readsAll = principal.access.whole.has('estate:read');
   const rows = readsAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
+  const past = createPastTargets(store, principal);
   for (const pid of trace.pids) {
     const sides = await readSides(store, pid, writtenTick);
-    if (sides?.every((side) => side === undefined || mayRead(side)))
+    if (sides === undefined) continue;
+    const targets = await Promise.all(sides.map((side) => side && past.locateVersion(side)));
+    if (targets.every((side) => side === undefined || mayRead(side)))
       rows.push(...describePillar(...sides, compatibility));
   }
   const changes = viewChanges(proposal);

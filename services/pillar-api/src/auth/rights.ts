@@ -53,6 +53,9 @@ export type Access = {
 
 type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 
+/** For a target from the past, `branch` replaces its position in today's tree. See `createPastTargets`. */
+export type LocatedTarget = ScopeTarget & { branch?: readonly string[] };
+
 /**
  * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
  * that it shows or changes. Lists use `selectOn` instead, which filters out what the caller may not see.
@@ -61,7 +64,7 @@ type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 export async function requireOn(
   { access }: { access: Access },
   permission: Permission,
-  target: ScopeTarget,
+  target: LocatedTarget,
   hint = access.scoped.length === 0
     ? undefined
     : "the caller's roles are for other targets, collections or names",
@@ -70,8 +73,10 @@ export async function requireOn(
   if (access.whole.has(permission)) return;
   const roles = scopedRolesWith(access, permission);
   if (roles.length > 0) {
-    const branch = needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : [];
-    if (roles.some((role) => isInScope(role, permission, target, idsOf(target, branch)))) return;
+    const branch =
+      target.branch ??
+      idsOf(target, needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : []);
+    if (roles.some((role) => isInScope(role, permission, target, branch))) return;
   }
   const why = `this needs the permission ${permission} here (roles: ${rolesWith(permission)})`;
   throw new ColonnadeError('forbidden', hint === undefined ? why : `${why}; ${hint}`, {
@@ -134,7 +139,7 @@ export function holdsEverywhere(
 export async function selectOn(
   { access }: { access: Access },
   permission: Permission,
-): Promise<(target: ScopeTarget) => boolean> {
+): Promise<(target: LocatedTarget) => boolean> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return () => true;
   const roles = scopedRolesWith(access, permission);
@@ -143,7 +148,7 @@ export async function selectOn(
     ? await readTree(access.tree)
     : () => [];
   return (target) => {
-    const branch = target.tgtType === 'collection' ? branchOf(target.tgtId) : [];
+    const branch = target.tgtType === 'collection' ? (target.branch ?? branchOf(target.tgtId)) : [];
     return roles.some((role) => isInScope(role, permission, target, branch));
   };
 }

@@ -21,6 +21,7 @@ import { keyOf } from '../minions/reach.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import { pillarForm } from './file-form.ts';
 import { type OwnedEstate, placeOf } from './owned-estate.ts';
+import { wasForeign } from './past-secrets.ts';
 
 // A record has drifted if its file form differs from the one last pulled or applied.
 
@@ -96,8 +97,11 @@ export async function* findDrift<S extends Subject>(
     const names = new Set(some.flatMap(({ pillar }) => pillar?.name ?? []));
     const past = pillarenv === undefined ? undefined : await readPast(store, baseline, pillarenv, names);
     for (const subject of some) {
+      const known = past?.known.get(subject.pillar?.name ?? '');
+      if (known && (await wasForeign(store, estate, subject.scope, Math.max(known.tick, baseline.upTo))))
+        past?.known.delete(known.name);
       const culprits = await (past === undefined
-        ? judgeRecord(store, baseline, subject)
+        ? judgeRecord(store, estate, baseline, subject)
         : judgePillar(store, past, subject, currentOf(estate, subject) as PillarRecord | undefined));
       if (culprits.length === 0) continue;
       emergencies ??= await readEmergencies(store);
@@ -231,6 +235,7 @@ function hasNewSecret(was: PillarVersion, is: PillarVersion): boolean {
 
 function judgeRecord(
   store: Store,
+  estate: OwnedEstate,
   baseline: Baseline,
   { scope, schema }: Subject,
 ): Promise<readonly Culprit[]> {
@@ -242,9 +247,20 @@ function judgeRecord(
     return judgeStates(store.readStates('minions', keyOf(scope)), baseline, (minion) =>
       minion === undefined ? '' : namedCollections(minion).join(),
     );
-  return judgeStates(store.readStates('collections', scope.id), baseline, (collection) =>
+  return judgeStates(readOwnStates(store, estate, baseline, scope.id), baseline, (collection) =>
     JSON.stringify(collection ? [collection.name, collection.parentId, collection.rule] : null),
   );
+}
+
+/** Returns a collection's states, without those of other teams' collections that had its ID before. */
+async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: Baseline, id: string) {
+  const states = await store.readStates('collections', id);
+  for (const [index, { record, end }] of states.entries()) {
+    if (end?.isDeleted && end.tick <= upTo) continue;
+    const tick = Math.max(record.tick, upTo);
+    if (!(await wasForeign(store, estate, { kind: 'collection', id }, tick))) return states.slice(index);
+  }
+  return [];
 }
 
 /** @param formOf is called with undefined for a record that does not exist */

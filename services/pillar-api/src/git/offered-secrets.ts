@@ -13,8 +13,10 @@ import type { Person } from '../auth/person.ts';
 import { pidOf, pillarAfter } from '../effects/mutated.ts';
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
+import type { OwnedEstate } from './owned-estate.ts';
+import { wasForeign } from './past-secrets.ts';
 
-type Store = Pick<EstateStore, 'getVersion' | 'getProposed' | 'listProposals'>;
+type Store = Pick<EstateStore, 'getVersion' | 'getProposed' | 'listProposals' | 'readStates'>;
 
 /** The new secrets that a proposal for a single pillar offers to the files. */
 type Offer = NonNullable<ProposalView['sealed']>;
@@ -58,7 +60,11 @@ export async function findOffer(store: Store, mutations: readonly Mutation[]): P
   return fields.length === 0 ? undefined : { pillarenv: source.pillarenv, name: source.name, fields };
 }
 
-export function createOfferedSecrets(store: Store, mayStillWrite: AuthorCheck): OfferedSecrets {
+export function createOfferedSecrets(
+  store: Store,
+  estate: OwnedEstate,
+  mayStillWrite: AuthorCheck,
+): OfferedSecrets {
   let open: Proposal[] | undefined;
   return async (place, id) => {
     const { pillarenv, name } = place;
@@ -75,6 +81,9 @@ export function createOfferedSecrets(store: Store, mayStillWrite: AuthorCheck): 
     if (proposal === undefined || mutation === undefined) return undefined;
     const { base, source } = await readSides(store, mutation);
     if (source === undefined) return undefined;
+    const { since = proposal.tick } = proposal;
+    const scope = { kind: 'collection', id: place.tgtId } as const;
+    if (place.tgtType === 'collection' && (await wasForeign(store, estate, scope, since))) return undefined;
     const isNew = base === undefined && (await store.getVersion(source.pid)) === undefined;
     return {
       proposal: proposal.id,

@@ -67,7 +67,10 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
         if (marker !== undefined && removal !== undefined) {
           live ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => idsIn(pillar)));
           if (later.has(idOf(marker)) || live.has(idOf(marker))) return undefined;
-          const isOurs = found !== undefined || (await wasOwned(store, estate, file.scope, removal.tick));
+          const isOurs =
+            found === undefined
+              ? await wasOwned(store, estate, file.scope, removal.tick)
+              : !(await wasForeign(store, estate, file.scope, source.tick));
           if (!isOurs) return undefined;
           const wasApplied = await store.wasApplied(removal.tick);
           const outlivedMinion = await wasDeletedSince(store, file.scope, source.tick);
@@ -105,12 +108,26 @@ async function readDeletions(store: Store, pillarenv: string, at: number): Promi
   return deletions;
 }
 
+/** Whether, at a tick, a scope's ID belonged to a collection outside the repository that has since been deleted there. */
+export async function wasForeign(
+  store: Pick<Store, 'readStates'>,
+  estate: OwnedEstate,
+  scope: FileScope,
+  tick: number,
+): Promise<boolean> {
+  if (scope.kind !== 'collection' || ownsAll(estate.owns)) return false;
+  const states = await store.readStates('collections', scope.id);
+  const deletion = states.find(({ end }) => end?.isDeleted && end.tick > tick)?.end;
+  if (deletion === undefined || (await wasOwned(store, estate, scope, deletion.tick))) return false;
+  return !(await wasOwned(store, estate, scope, tick + 1));
+}
+
 /**
  * Whether a scope was in the repository's tree just before a tick. Otherwise, files could claim another team's secrets
  * by reusing the ID of its deleted collection.
  */
 async function wasOwned(
-  store: Store,
+  store: Pick<Store, 'readStates'>,
   { owns }: OwnedEstate,
   scope: FileScope,
   tick: number,

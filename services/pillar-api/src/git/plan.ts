@@ -157,7 +157,7 @@ function startComparison(
     },
     pastSecrets: createPastSecrets(store, estate),
     findSupplier: createSupplierSearch(store),
-    offeredSecrets: createOfferedSecrets(store, parts.mayStillWrite),
+    offeredSecrets: createOfferedSecrets(store, estate, parts.mayStillWrite),
     suggester: createMoveSuggester(estate, filed, moves),
     differences: [],
     secrets: [],

@@ -58,7 +58,7 @@ export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
 export async function fillPage<T, K>(
   page: { after: K | undefined; limit: number },
   read: (page: { after: K | undefined; limit: number }) => Promise<Filled<T, K>>,
-  keep: (row: T) => boolean,
+  keep: (row: T) => boolean | Promise<boolean>,
   keyOf: (row: T) => K,
   shown: (row: T) => Value,
 ): Promise<Filled<T, K>> {
@@ -68,7 +68,7 @@ export async function fillPage<T, K>(
   for (let chunk = 0; chunk < CHUNKS; chunk += 1) {
     const found = await read({ after, limit: Math.min(page.limit, CHUNK_ROWS) });
     for (const [index, row] of found.rows.entries()) {
-      if (!keep(row)) continue;
+      if (!(await keep(row))) continue;
       rows.push(row);
       bytes += canonicalBytes(shown(row)).length;
       if (rows.length < page.limit && bytes < PAGE_BYTES) continue;

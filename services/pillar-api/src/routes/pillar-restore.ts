@@ -5,10 +5,12 @@ import {
   isWholeSecret,
   type PillarContext,
   pillarAad,
+  readOutline,
 } from '@colonnade/contracts';
 import type { PillarDraft, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
+import { createPastTargets } from '../auth/past-targets.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Change } from '../estate/pipeline-types.ts';
@@ -36,7 +38,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         const now = await findNow(estate, pid, conditions);
         await requireOn(principal, 'pillar:write', now);
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
-        await requireOn(principal, 'estate:read', version);
+        await requirePastRights(estate, principal, version, now);
         checkRestorable(version, now);
         refuseGenerated(version);
         const { isSecret } = version;
@@ -69,8 +71,32 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
+/**
+ * Checks the caller's rights where the pillar used to be, because another collection may have that ID today.
+ * @throws ColonnadeError `forbidden`
+ */
+async function requirePastRights(
+  estate: Estate,
+  principal: Principal,
+  version: PillarVersion,
+  now: PillarRecord | PillarVersion,
+): Promise<void> {
+  const past = createPastTargets(estate.store, principal);
+  if ('op' in now) await requireOn(principal, 'pillar:write', await past.locateVersion(now));
+  const source = await past.locateVersion(version);
+  await requireOn(principal, 'estate:read', source);
+  if (source.branch === undefined || !version.isSecret) return;
+  if (pillarAad(version) === pillarAad(now)) await requireOn(principal, 'pillar:write', source);
+  else if (readOutline(version.value)?.sealed.length !== 0)
+    await requireOn(principal, 'secret:reveal', source);
+}
+
 /** Finds the pillar and checks the preconditions: If-Match if it exists, or If-None-Match: * if it was deleted. */
-async function findNow(estate: Estate, pid: string, conditions: Conditions): Promise<PillarRecord> {
+async function findNow(
+  estate: Estate,
+  pid: string,
+  conditions: Conditions,
+): Promise<PillarRecord | PillarVersion> {
   const pillar = await estate.store.getPillar(pid);
   if (pillar !== undefined) {
     if (conditions.ifNoneMatch !== undefined)

@@ -14,6 +14,7 @@ import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
 import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import { createPastTargets } from '../auth/past-targets.ts';
 import { requireNamePermission, requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { annotate, summarise } from '../estate/reasons.ts';
@@ -358,9 +359,11 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
  * locations, because the move is not approved yet.
  */
 async function findProposed(parts: Parts, principal: Principal, id: string, pid: string) {
-  const { before, after, tick } = await readProposedPillar(parts, id, pid);
+  const { before, after, tick, since } = await readProposedPillar(parts, id, pid);
   annotate({ [AUDIT_PROPOSAL]: id });
   for (const place of [before ?? after, after]) await requireOn(principal, 'secret:reveal', place);
+  const past = createPastTargets(parts.estate.store, principal);
+  await requireOn(principal, 'secret:reveal', await past.locateAt(after, since));
   summarise(`${after.name}, as in proposal ${id}`);
   return { ...after, tick };
 }

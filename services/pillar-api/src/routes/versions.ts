@@ -4,6 +4,7 @@ import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { isMarker, outlineOf } from '@colonnade/value/outline';
 import { createEmergencyReader, readEmergencyIds, requireAcknowledged } from '../approvals/emergencies.ts';
+import { createPastTargets } from '../auth/past-targets.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/reasons.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
@@ -28,11 +29,12 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
   return [
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
       const isVisible = await selectOn(principal, permission);
+      const past = createPastTargets(estate.store, principal);
       const { after, limit } = pageOptions(query);
       const { rows, next } = await fillPage(
         { after: readTick(after), limit },
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
-        (version) => isVisible(version),
+        async (version) => isVisible(await past.locateVersion(version)),
         ({ tick }) => tick,
         shownContent,
       );
@@ -43,7 +45,8 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
       const version = await estate.store.getVersion(params.pid, Number(params.tick));
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
-      await requireOn(principal, permission, version);
+      const past = createPastTargets(estate.store, principal);
+      await requireOn(principal, permission, await past.locateVersion(version));
       return { body: (await viewWithCauses([version]))[0] };
     }),
     implement('GET /pillars/:pid/diff', async ({ principal, permission, params, query }) => {
@@ -56,7 +59,9 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
         query.from === undefined
           ? ((await estate.store.getVersionBefore(to.pid, to.tick)) ?? to)
           : await find(query.from, 'from');
-      for (const version of [from, to]) await requireOn(principal, permission, version);
+      const past = createPastTargets(estate.store, principal);
+      for (const version of [from, to])
+        await requireOn(principal, permission, await past.locateVersion(version));
       return { body: viewDiff(from, to) };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
@@ -84,11 +89,13 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       return {};
     }),
     implement('GET /history/deleted', async ({ principal, permission, query }) => {
+      const isVisible = await selectOn(principal, permission);
+      const past = createPastTargets(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
         pageOptions(query),
         // Yield between slices of the history so that other requests can run.
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
-        await selectOn(principal, permission),
+        async (version) => isVisible(await past.locateVersion(version)),
         ({ pid }) => pid,
         shownContent,
       );

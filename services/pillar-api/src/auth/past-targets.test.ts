@@ -1,0 +1,45 @@
+// Histories with gaps, as retention and early releases leave them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
+import { createPastTargets } from './past-targets.ts';
+
+const createState = (parentId: string, tick: number, end?: { tick: number; isDeleted: boolean }) => ({
+  record: { parentId, tick },
+  end,
+});
+const createVersion = (op: string, tick: number, tgtId = 'cache') =>
+  ({ pid: 'p', op, tick, tgtType: 'collection', tgtId }) as PillarVersion;
+
+/** Returns the parent that counts for a version that was written in `cache` at tick 2. */
+async function findParent(states: readonly object[], ...later: PillarVersion[]) {
+  const first = createVersion('create', 2);
+  const store = {
+    readStates: async (_table: string, id: string) => (id === 'cache' ? states : []),
+    listVersions: async () => [first, ...later],
+  } as unknown as EstateStore;
+  const past = createPastTargets(store, { access: { scoped: [{ role: 'viewer', collections: ['db'] }] } });
+  return (await past.locateVersion(first)).branch?.[1];
+}
+
+test('a pillar that stayed in its collection keeps its history across a gap', async () => {
+  assert.equal(await findParent([createState('db', 5)], createVersion('update', 3)), 'db');
+  const states = [createState('db', 5, { tick: 7, isDeleted: true }), createState('vendor', 8)];
+  assert.equal(await findParent(states, createVersion('delete', 6)), 'db');
+});
+
+test('a pillar that left before a gap ended belongs to no parent', async () => {
+  const current = createState('vendor', 8);
+  for (const states of [[current], [createState('db', 1, { tick: 4, isDeleted: false }), current]]) {
+    assert.equal(
+      await findParent(states, createVersion('delete', 3), createVersion('restore', 9)),
+      undefined,
+    );
+    assert.equal(await findParent(states, createVersion('move', 3, 'other')), undefined);
+  }
+});
+
+test('a pillar that was deleted in the same tick as its collection belongs to that collection', async () => {
+  const states = [createState('db', 3, { tick: 4, isDeleted: true }), createState('vendor', 5)];
+  assert.equal(await findParent(states, createVersion('delete', 4)), 'db');
+});

@@ -1,0 +1,79 @@
+// A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
+import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
+import type { CollectionRecord, EstateStore, State, VersionMark } from '@colonnade/estate-store';
+import type { Access, LocatedTarget } from './rights.ts';
+
+type Store = Pick<EstateStore, 'readStates' | 'listVersions'>;
+type CollectionState = State<CollectionRecord>;
+
+const VERSIONS_AT_ONCE = 100;
+
+/**
+ * Prepares targets from the past for `requireOn` and `selectOn`. A collection that still exists counts where it is now,
+ * and a deleted one under its last parent. If that is unknown, only a scope that names the collection matches.
+ * The result caches what it reads, so use it for one request only.
+ */
+export function createPastTargets(store: Store, { access }: { access: Pick<Access, 'scoped'> }) {
+  const statesById = new Map<string, readonly CollectionState[]>();
+  const departuresByPid = new Map<string, readonly number[]>();
+  const needsBranch = ({ tgtType }: ScopeTarget) =>
+    tgtType === 'collection' && access.scoped.some(({ collections }) => collections !== undefined);
+
+  async function readLastState(id: string, tick: number): Promise<CollectionState | undefined> {
+    const states = statesById.get(id) ?? (await store.readStates('collections', id));
+    statesById.set(id, states);
+    return findLastState(states, tick);
+  }
+
+  async function locateAt(target: ScopeTarget, tick: number): Promise<LocatedTarget> {
+    if (!needsBranch(target)) return target;
+    const branch = [target.tgtId];
+    let state = await readLastState(target.tgtId, tick);
+    while (state?.record.parentId !== undefined && branch.length <= LIMITS.collectionDepth) {
+      branch.push(state.record.parentId);
+      state = await readLastState(state.record.parentId, state.end?.tick ?? Infinity);
+    }
+    return { ...target, branch };
+  }
+
+  async function locateVersion(version: VersionMark): Promise<LocatedTarget> {
+    const { pid, tgtId, tick, op } = version;
+    if (!needsBranch(version) || op === 'delete' || (await readLastState(tgtId, tick)))
+      return await locateAt(version, tick);
+    // Retention removes old states, and early releases kept none. But a collection can't be deleted while it has
+    // pillars, so it was still the same one when this pillar left it.
+    const departures = departuresByPid.get(pid) ?? (await readDepartures(store, pid));
+    departuresByPid.set(pid, departures);
+    return await locateAt(version, departures.find((departure) => departure > tick) ?? Infinity);
+  }
+
+  return { locateAt, locateVersion };
+}
+
+/** Follows the collection that had an ID at a tick to its deletion or to the present, unless a gap intervenes. */
+function findLastState(states: readonly CollectionState[], tick: number): CollectionState | undefined {
+  let reached = tick;
+  for (const state of states) {
+    const { record, end } = state;
+    if (end !== undefined && end.tick < tick) continue;
+    if (record.tick > reached) return undefined;
+    if (end === undefined || end.isDeleted) return state;
+    reached = end.tick;
+  }
+  return undefined;
+}
+
+/** Returns the ticks at which a pillar was deleted or moved to another target, oldest first. */
+async function readDepartures(store: Store, pid: string): Promise<number[]> {
+  const ticks: number[] = [];
+  let previous: VersionMark | undefined;
+  for (;;) {
+    const page = await store.listVersions(pid, { after: previous?.tick, limit: VERSIONS_AT_ONCE });
+    for (const version of page) {
+      const hasMoved = previous && (previous.tgtType !== version.tgtType || previous.tgtId !== version.tgtId);
+      if (hasMoved || version.op === 'delete') ticks.push(version.tick);
+      previous = version;
+    }
+    if (page.length < VERSIONS_AT_ONCE) return ticks;
+  }
+}

@@ -1,0 +1,206 @@
+// The history of a deleted collection stays with its team, whoever reuses its ID.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { ANY, apply, approve, ask, NEW, ok, type Row, type User } from './reviewers.ts';
+import { type ApiWorld, startWorld } from './support.ts';
+
+export function testReusedIds(prepareEnv: () => Promise<Record<string, string>>): void {
+  let world: ApiWorld;
+  let admin: User;
+  let db: User;
+  let vendor: User;
+  /** Has the vendor's roles, and can also view the whole estate. */
+  let viewer: User;
+
+  before(async () => {
+    world = await startWorld({ env: { ...(await prepareEnv()), DENIALS_PER_MINUTE: '1000' } });
+    admin = { url: world.api.url, token: world.adminToken };
+    await ok(admin, 'PUT /review', { enabled: true });
+    await createCollection('linux');
+    for (const id of ['db', 'vendor']) await createCollection(id, 'linux');
+    db = await createMember('db');
+    vendor = await createMember('vendor');
+    viewer = await createMember('vendor', { roles: ['viewer'] });
+  });
+  after(() => world[Symbol.asyncDispose]());
+
+  async function createMember(team: string, extra = {}): Promise<User> {
+    const scoped_roles = ['editor', 'secret-reader'].map((role) => ({ role, collections: [team] }));
+    const { token } = await ok(admin, 'POST /tokens', { sub: team, scoped_roles, ...extra });
+    return { url: admin.url, token };
+  }
+  const createCollection = (id: string, parent_id?: string) =>
+    ok(admin, 'POST /collections', { id, name: id, ...(parent_id && { parent_id }) });
+  const remove = (path: string) => ok(admin, `DELETE ${path}`, undefined, ANY);
+  const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const createSecret = (id: string, query = '') =>
+    ok(admin, `POST /pillars${query}`, {
+      ...inCollection(id),
+      name: 'password',
+      value: 'old',
+      is_secret: true,
+    });
+  const restore = (user: User, { pid, clock }: Row, conditions: object = NEW) =>
+    ask(user, `POST /pillars/${pid}/restore`, { tick: clock }, conditions);
+
+  async function createDeletedSecret(id: string, parent = 'db'): Promise<Row> {
+    await createCollection(id, parent);
+    const secret = await createSecret(id);
+    await remove(`/pillars/${secret.pid}`);
+    return secret;
+  }
+  async function recreate(id: string, parent: string): Promise<void> {
+    await remove(`/collections/${id}`);
+    await createCollection(id, parent);
+  }
+  async function assertVisible(user: User, { pid, clock }: Row, expected: boolean): Promise<void> {
+    const deleted = (await ok(user, 'GET /history/deleted')).items as Row[];
+    const results: unknown[] = [deleted.some((pillar) => pillar.pid === pid)];
+    for (const path of ['versions', `versions/${clock}`, 'diff'])
+      results.push((await ask(user, `GET /pillars/${pid}/${path}`)).status);
+    assert.deepEqual(results, expected ? [true, 200, 200, 200] : [false, 404, 403, 403]);
+  }
+
+  test('only the old team and unscoped roles can read the old pillars', async () => {
+    const secret = await createDeletedSecret('cache');
+    await recreate('cache', 'vendor');
+    await assertVisible(vendor, secret, false);
+    for (const user of [db, viewer, admin]) await assertVisible(user, secret, true);
+  });
+
+  test('a restore needs rights to both the old collection and the new one', async () => {
+    const secret = await createDeletedSecret('queue');
+    await recreate('queue', 'vendor');
+    for (const user of [vendor, viewer, db]) assert.equal((await restore(user, secret)).status, 403);
+    assert.equal((await restore(await createMember('linux'), secret)).status, 200);
+  });
+
+  test('a team can recreate its collection and restore its secrets', async () => {
+    const secret = await createDeletedSecret('again');
+    for (const parent of ['vendor', 'db']) await recreate('again', parent);
+    for (const user of [db, await createMember('again')]) await assertVisible(user, secret, true);
+    assert.equal((await restore(db, secret)).status, 200);
+    assert.equal((await ok(db, `POST /pillars/${secret.pid}/reveal`)).value, 'old');
+  });
+
+  test('a moved collection takes its history along', async () => {
+    const secret = await createDeletedSecret('moved');
+    await ok(admin, 'PATCH /collections/moved', { parent_id: 'vendor' }, ANY);
+    await assertVisible(vendor, secret, true);
+    await assertVisible(db, secret, false);
+    await recreate('moved', 'vendor');
+    assert.equal((await restore(vendor, secret)).status, 200);
+  });
+
+  test("reusing the parent's ID as well gains nothing", async () => {
+    await createCollection('parent', 'db');
+    const secret = await createDeletedSecret('child', 'parent');
+    await remove('/collections/child');
+    await recreate('parent', 'vendor');
+    await createCollection('child', 'parent');
+    await assertVisible(vendor, secret, false);
+    await assertVisible(db, secret, true);
+  });
+
+  for (const destination of ['vendor', 'same'])
+    test(`a pillar that is handed over to the ${destination} collection leaves its old secrets behind`, async () => {
+      const id = `handed-${destination}`;
+      await createCollection(id, 'db');
+      const secret = await createSecret(id);
+      const path = `/pillars/${secret.pid}`;
+      await ok(admin, `POST ${path}/replace`, { value: 'new' }, ANY);
+      await ok(admin, `POST ${path}/move`, inCollection('db'), ANY);
+      await recreate(id, 'vendor');
+      await ok(admin, `POST ${path}/move`, inCollection(destination === 'same' ? id : destination), ANY);
+      for (const user of [viewer, vendor]) assert.equal((await restore(user, secret, ANY)).status, 403);
+      assert.equal(((await ok(vendor, `GET ${path}/versions`)).items as Row[]).length, 1);
+      assert.equal((await restore(admin, secret, ANY)).status, 200);
+    });
+
+  test('a secret that was proposed for the old collection cannot be revealed', async () => {
+    await createCollection('proposed', 'db');
+    const { id } = await createSecret('proposed', '?propose=true');
+    const [secret] = (await ok(admin, `GET /proposals/${id}/effects`)).secrets as Row[];
+    const reveal = `POST /pillars/${secret?.pid}/reveal?proposal=${id}`;
+    await ok(db, reveal);
+    await recreate('proposed', 'vendor');
+    assert.equal((await ask(viewer, reveal)).status, 403);
+    await ok(admin, reveal);
+  });
+
+  test("an applied proposal still shows its values to the old collection's team", async () => {
+    await createCollection('written', 'db');
+    const pillar = await ok(db, 'POST /pillars', { ...inCollection('written'), name: 'a', value: 'private' });
+    const { id } = await ok(db, `DELETE /pillars/${pillar.pid}?propose=true`, undefined, ANY);
+    await approve(admin, id);
+    assert.equal((await apply(db, id)).status, 200);
+    await recreate('written', 'vendor');
+    assert.match(JSON.stringify(await ok(db, `GET /proposals/${id}`)), /private/u);
+  });
+
+  /** Creates a repository, and returns a function that plans a pillar in the collection `ID-cache` below it. */
+  async function createRepository(id: string) {
+    await createCollection(id);
+    const { clock } = await ok(admin, 'POST /repositories', { id, owns: [{ kind: 'collection', id }] });
+    return async (form: unknown, seen = clock): Promise<string> => {
+      const scope = { kind: 'collection', id: `${id}-cache` };
+      const records = [
+        { kind: 'head', records: 3, seen, repository: id },
+        { kind: 'collection', id, name: id },
+        { ...scope, name: scope.id, parent: id },
+        { kind: 'pillar', scope, name: 'password', form, hidden: false },
+      ];
+      const response = await fetch(new URL('/estate-files/plan', admin.url), {
+        method: 'POST',
+        headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+        body: records.map((record) => JSON.stringify(record)).join('\n'),
+      });
+      const text = await response.text();
+      assert.equal(response.status, 200, text);
+      return JSON.stringify(JSON.parse(text).problems);
+    };
+  }
+
+  for (const owner of ['own', 'foreign']) {
+    const isOwn = owner === 'own';
+    const verb = isOwn ? 'can' : 'cannot';
+
+    test(`files ${verb} take a secret that was proposed for their ${owner} predecessor`, async () => {
+      const id = `offer-${owner}`;
+      const plan = await createRepository(id);
+      await createCollection(`${id}-cache`, isOwn ? id : 'db');
+      const { sealed } = await createSecret(`${id}-cache`, '?propose=true');
+      await recreate(`${id}-cache`, id);
+      const problems = await plan({ '!sealed': (sealed as { fields: Row[] }).fields[0]?.id });
+      assert.equal(problems === '[]', isOwn, problems);
+    });
+
+    test(`files ${verb} find a secret that was removed in their ${owner} predecessor`, async () => {
+      const id = `field-${owner}`;
+      const plan = await createRepository(id);
+      await createCollection(`${id}-cache`, isOwn ? id : 'db');
+      const outline = { port: 1, key: { '!secret': 'old' } };
+      const { pid } = await ok(admin, 'POST /pillars', {
+        ...inCollection(`${id}-cache`),
+        name: 'password',
+        outline,
+      });
+      const cleaned = await ok(admin, `PUT /pillars/${pid}/outline`, { outline: { port: 1 } }, ANY);
+      const { outline: form } = ((await ok(admin, `GET /pillars/${pid}/versions`)).items as Row[])[0] ?? {};
+      await remove(`/pillars/${pid}`);
+      await recreate(`${id}-cache`, id);
+      const problems = await plan(form, (await restore(admin, cleaned)).clock);
+      assert.notEqual(problems, '[]');
+      assert.equal(problems.includes('the secret was removed by'), isOwn, problems);
+    });
+
+    test(`a plan ${verb} show who changed its ${owner} predecessor, and why`, async () => {
+      const id = `drift-${owner}`;
+      const plan = await createRepository(id);
+      const { clock } = await createDeletedSecret(`${id}-cache`, isOwn ? id : 'db');
+      await remove(`/collections/${id}-cache`);
+      const problems = await plan(1, clock);
+      assert.equal(problems.match(/deleted by/gu)?.length, isOwn ? 2 : undefined, problems);
+    });
+  }
+}
