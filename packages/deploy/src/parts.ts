@@ -74,10 +74,10 @@ export { LEAST_CLUSTER_NATS } from '@colonnade/contracts';
 export const PROGRAMS = {
   nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
-  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0.29' },
-  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4.11' },
-  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4.11' },
-  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2.22' },
+  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0.38' },
+  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4.12' },
+  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4.12' },
+  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2.26' },
 } as const;
 
 export const CONFIG_ROOT = '/etc/colonnade';

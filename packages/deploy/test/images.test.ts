@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { preparePrograms } from '../src/hosts/prepare.ts';
 import { openInstallation } from '../src/installation.ts';
+import { PROGRAMS } from '../src/parts.ts';
 import { compose } from '../src/runtimes/compose.ts';
 
 /** Returns the warnings and the Compose file of a host that has these images, and cannot pull Redis. */
@@ -37,6 +38,11 @@ test('a host that cannot pull a patch release keeps the one that it has', async 
   assert.match(result, /^warning: .*no route to the registry.* keeps redis:7\.4,/u);
   assert.match(result, /image: "?redis:7\.4"?$/mu);
   assert.match(result, /image: "?haproxy:\d+\.\d+\.\d+"?$/mu);
+});
+
+test('the default MongoDB starts on kernel 7.0.14 and later, as the kernel warning says', () => {
+  const version = PROGRAMS.mongodb.image.replace('mongo:', '');
+  assert.ok(version.localeCompare('8.0.30', 'en', { numeric: true }) >= 0, version);
 });
 
 test('it never falls back to another minor version, or from an image that the operator chose', async (t) => {

@@ -37,6 +37,10 @@ const IMAGES = [
   { name: PROGRAMS.redis.image, layers: ['debian', 'redis'] },
   { name: PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
   { name: PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
+  // Release 0.6.0 uses these names.
+  { name: 'redis:7.4.11', layers: ['debian', 'redis'] },
+  { name: 'mongo:8.0.29', layers: ['debian', 'mongodb'] },
+  { name: 'haproxy:3.2.22', layers: ['debian', 'proxy'] },
   // Release 0.5.0 uses these names.
   { name: 'redis:7.4', layers: ['debian', 'redis'] },
   { name: 'mongo:8.0', layers: ['debian', 'mongodb'] },

@@ -9,7 +9,7 @@ import { runOn } from './shell.ts';
 const LIST_IMAGES = `docker ps --filter label=com.docker.compose.project=colonnade --format '{{.Image}}'
 docker image ls --format '{{.Repository}}:{{.Tag}}'`;
 
-/** Turns `redis:7.4.11` into `redis:7.4`. A server's data stays readable within such a series. */
+/** Turns `redis:7.4.12` into `redis:7.4`. A server's data stays readable within such a series. */
 const seriesOf = (image: string): string => image.replace(/(?<=:\d+\.\d+)\.\d+$/u, '');
 
 /**

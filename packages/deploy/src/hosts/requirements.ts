@@ -147,7 +147,7 @@ function warnOfKernel(site: Installation, host: string, { programs, kernel }: Su
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
     : 'give a new installation MongoDB 7.0';
   return [
-    `warning: MongoDB 8 does not start on kernels 6.19 to 7.0.13, and ${host} has ${kernel}. Use another kernel, or ${fix}`,
+    `warning: MongoDB 8 does not start on kernels 6.19 to 7.0.13 unless it recognizes the distribution's fix, and ${host} has ${kernel}. Use another kernel, or ${fix}`,
   ];
 }
 

@@ -13,7 +13,7 @@ grep -qsxE '[0-9]{1,18}' /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.
 `;
 
 const WARN_OF_KERNEL = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))([^0-9]|$)'; then
-  echo "MongoDB 8 does not start on kernels 6.19 to 7.0.13, and this node has $(uname -r). Use other nodes or, in a new installation, set images: {mongodb: 'mongo:7.0'} in colonnade.yaml." >&2
+  echo "MongoDB 8 does not start on kernels 6.19 to 7.0.13 unless it recognizes the distribution's fix, and this node has $(uname -r). Use other nodes or, in a new installation, set images: {mongodb: 'mongo:7.0'} in colonnade.yaml." >&2
 fi
 `;
 
