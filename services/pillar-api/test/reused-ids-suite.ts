@@ -1,10 +1,11 @@
 // The history of a deleted collection stays with its team, whoever reuses its ID.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { openSqliteStore } from '@colonnade/estate-store';
 import { ANY, apply, approve, ask, NEW, ok, type Row, type User } from './reviewers.ts';
 import { type ApiWorld, startWorld } from './support.ts';
 
-export function testReusedIds(prepareEnv: () => Promise<Record<string, string>>): void {
+export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
   let admin: User;
   let db: User;
@@ -13,7 +14,7 @@ export function testReusedIds(prepareEnv: () => Promise<Record<string, string>>)
   let viewer: User;
 
   before(async () => {
-    world = await startWorld({ env: { ...(await prepareEnv()), DENIALS_PER_MINUTE: '1000' } });
+    world = await startWorld({ env: { ...(await prepareEnv?.()), DENIALS_PER_MINUTE: '1000' } });
     admin = { url: world.api.url, token: world.adminToken };
     await ok(admin, 'PUT /review', { enabled: true });
     await createCollection('linux');
@@ -128,6 +129,30 @@ export function testReusedIds(prepareEnv: () => Promise<Record<string, string>>)
     await ok(admin, reveal);
   });
 
+  async function assertProposalStaysSecret({ pid }: Row, { id }: Row): Promise<void> {
+    const reveal = `POST /pillars/${pid}/reveal?proposal=${id}`;
+    for (const user of [vendor, viewer]) assert.equal((await ask(user, reveal)).status, 403);
+    assert.equal((await ok(await createMember('linux'), reveal)).value, 'old');
+  }
+
+  test('an unapproved move out of the old collection reveals nothing', async () => {
+    await createCollection('source', 'db');
+    await createCollection('destination', 'vendor');
+    const secret = await createSecret('source');
+    const path = `/pillars/${secret.pid}`;
+    const proposal = await ok(admin, `POST ${path}/move?propose=true`, inCollection('destination'), ANY);
+    await remove(path);
+    await recreate('source', 'vendor');
+    await assertProposalStaysSecret(secret, proposal);
+  });
+
+  test('an unapproved restore into the new collection reveals nothing', async () => {
+    const secret = await createDeletedSecret('pending');
+    await recreate('pending', 'vendor');
+    const request = `POST /pillars/${secret.pid}/restore?propose=true`;
+    await assertProposalStaysSecret(secret, await ok(admin, request, { tick: secret.clock }, NEW));
+  });
+
   test("an applied proposal still shows its values to the old collection's team", async () => {
     await createCollection('written', 'db');
     const pillar = await ok(db, 'POST /pillars', { ...inCollection('written'), name: 'a', value: 'private' });
@@ -203,4 +228,42 @@ export function testReusedIds(prepareEnv: () => Promise<Record<string, string>>)
       assert.equal(problems.match(/deleted by/gu)?.length, isOwn ? 2 : undefined, problems);
     });
   }
+
+  // The remaining tests open the default SQLite store directly.
+  if (prepareEnv !== undefined) return;
+
+  async function trimAllHistory(): Promise<void> {
+    await using store = await openSqliteStore({ path: world.storePath });
+    const retention = { keep: undefined, beforeMs: Date.now() + 1000 };
+    assert.equal((await store.trimHistory(retention, { after: undefined })).next, undefined);
+  }
+
+  test('files cannot take a proposed secret after retention has removed their predecessor', async () => {
+    const plan = await createRepository('trimmed');
+    await createCollection('trimmed-cache', 'db');
+    const { sealed } = await createSecret('trimmed-cache', '?propose=true');
+    const form = { '!sealed': (sealed as { fields: Row[] }).fields[0]?.id };
+    await remove('/collections/trimmed-cache');
+    await trimAllHistory();
+    assert.notEqual(await plan(form), '[]');
+    const { clock } = await createCollection('trimmed-cache', 'trimmed');
+    assert.notEqual(await plan(form, clock), '[]');
+  });
+
+  test('files can still take a secret that was proposed for their own collection after retention', async () => {
+    const plan = await createRepository('kept');
+    await createCollection('kept-cache', 'kept');
+    const { sealed } = await createSecret('kept-cache', '?propose=true');
+    const { clock } = await createCollection('unrelated');
+    await trimAllHistory();
+    assert.equal(await plan({ '!sealed': (sealed as { fields: Row[] }).fields[0]?.id }, clock), '[]');
+  });
+
+  test('an unapproved restore reveals nothing after retention has removed the pillar', async () => {
+    const { pid, clock } = await createDeletedSecret('expired');
+    await recreate('expired', 'vendor');
+    const { id } = await ok(admin, `POST /pillars/${pid}/restore?propose=true`, { tick: clock }, NEW);
+    await trimAllHistory();
+    assert.equal((await ask(vendor, `POST /pillars/${pid}/reveal?proposal=${id}`)).status, 403);
+  });
 }

@@ -39,14 +39,15 @@ function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boole
 
 /**
  * Returns a pillar as it is now and as an open proposal would write it, along with the proposal's tick. An outdated
- * proposal's pillar is returned as it was proposed. `since` is the estate's tick when the proposal was made.
+ * proposal's pillar is returned as it was proposed. `since` is the estate's tick when the proposal was made, and
+ * `isTransfer` is true for a move or a restore.
  * @throws ColonnadeError `not_found` | `conflict` if the proposal has ended | errors from crypto-kms
  */
 export async function readProposedPillar(
   parts: ReplayParts,
   id: string,
   pid: string,
-): Promise<Sides & { tick: number; since: number }> {
+): Promise<Sides & { tick: number; since: number; isTransfer: boolean }> {
   const { store } = parts.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
@@ -63,7 +64,9 @@ export async function readProposedPillar(
   const sides = mutation && (await sidesOf(store, mutation));
   if (sides === undefined) throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
   const { since = proposal.tick } = readProposal(proposal);
-  return { ...sides, before: (await store.getPillar(pid)) ?? sides.before, tick: proposal.tick, since };
+  const before = (await store.getPillar(pid)) ?? sides.before;
+  const isTransfer = mutation?.kind === 'pillar.move' || mutation?.kind === 'pillar.restore';
+  return { ...sides, before, tick: proposal.tick, since, isTransfer };
 }
 
 /** `before` is the version that the mutation is based on, which may have been replaced, moved or deleted since. */

@@ -14,7 +14,7 @@ import { pidOf, pillarAfter } from '../effects/mutated.ts';
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { OwnedEstate } from './owned-estate.ts';
-import { wasForeign } from './past-secrets.ts';
+import { mayHaveBeenForeign } from './past-secrets.ts';
 
 type Store = Pick<EstateStore, 'getVersion' | 'getProposed' | 'listProposals' | 'readStates'>;
 
@@ -83,7 +83,8 @@ export function createOfferedSecrets(
     if (source === undefined) return undefined;
     const { since = proposal.tick } = proposal;
     const scope = { kind: 'collection', id: place.tgtId } as const;
-    if (place.tgtType === 'collection' && (await wasForeign(store, estate, scope, since))) return undefined;
+    if (place.tgtType === 'collection' && (await mayHaveBeenForeign(store, estate, scope, since)))
+      return undefined;
     const isNew = base === undefined && (await store.getVersion(source.pid)) === undefined;
     return {
       proposal: proposal.id,

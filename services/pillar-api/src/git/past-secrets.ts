@@ -122,6 +122,18 @@ export async function wasForeign(
   return !(await wasOwned(store, estate, scope, tick + 1));
 }
 
+/** Like `wasForeign`, but also true if the history no longer says. An open proposal can outlast the retention period. */
+export async function mayHaveBeenForeign(
+  store: Pick<Store, 'readStates'>,
+  estate: OwnedEstate,
+  scope: Extract<FileScope, { kind: 'collection' }>,
+  tick: number,
+): Promise<boolean> {
+  if (await wasOwned(store, estate, scope, tick + 1)) return false;
+  const states = await store.readStates('collections', scope.id);
+  return states.every(({ record }) => record.tick > tick) || (await wasForeign(store, estate, scope, tick));
+}
+
 /**
  * Whether a scope was in the repository's tree just before a tick. Otherwise, files could claim another team's secrets
  * by reusing the ID of its deleted collection.

@@ -359,11 +359,18 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
  * locations, because the move is not approved yet.
  */
 async function findProposed(parts: Parts, principal: Principal, id: string, pid: string) {
-  const { before, after, tick, since } = await readProposedPillar(parts, id, pid);
+  const { before, after, tick, since, isTransfer } = await readProposedPillar(parts, id, pid);
   annotate({ [AUDIT_PROPOSAL]: id });
   for (const place of [before ?? after, after]) await requireOn(principal, 'secret:reveal', place);
   const past = createPastTargets(parts.estate.store, principal);
   await requireOn(principal, 'secret:reveal', await past.locateAt(after, since));
+  if (isTransfer) {
+    // The source's ID may have been reused too. If retention has removed the version, its ancestors are unknown.
+    const version = await parts.estate.store.getVersionBefore(pid, since + 1);
+    const place = before ?? after;
+    const source = version ? await past.locateVersion(version) : { ...place, branch: [place.tgtId] };
+    await requireOn(principal, 'secret:reveal', source);
+  }
   summarise(`${after.name}, as in proposal ${id}`);
   return { ...after, tick };
 }
